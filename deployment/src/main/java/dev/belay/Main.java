@@ -21,7 +21,9 @@ public final class Main {
 
     public static void main(String[] rawArgs) {
         var args =
-                rawArgs.length > 1 && rawArgs[1].equals("--config") ? rawArgs : CliCommands.expandAliases(rawArgs);
+                rawArgs.length > 1 && rawArgs[1].equals("--config")
+                        ? rawArgs
+                        : CliCommands.expandAliases(rawArgs);
         // A crashed node must restart quickly, so skip building the other commands.
         if (args.length > 0 && args[0].equals("node")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
@@ -72,7 +74,8 @@ public final class Main {
 
     /** Adds the version for {@code --version} to a command and all its subcommands. */
     private static CommandLine withVersion(CommandLine commandLine) {
-        commandLine.getCommandSpec()
+        commandLine
+                .getCommandSpec()
                 .version("belay " + Main.class.getPackage().getImplementationVersion());
         commandLine.getSubcommands().values().forEach(Main::withVersion);
         return commandLine;

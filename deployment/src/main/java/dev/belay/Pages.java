@@ -64,7 +64,9 @@ public final class Pages {
     public static void main(String[] args) throws IOException {
         var directory = Path.of(args[0]);
         var commandLine = Main.commandLine();
-        Files.writeString(directory.resolve("belay.bash"), AutoComplete.bash("belay", commandLine) + NAME_COMPLETION);
+        Files.writeString(
+                directory.resolve("belay.bash"),
+                AutoComplete.bash("belay", commandLine) + NAME_COMPLETION);
         Files.writeString(directory.resolve("belay.1"), manPage(commandLine));
     }
 

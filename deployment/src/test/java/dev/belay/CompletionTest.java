@@ -47,7 +47,13 @@ class CompletionTest {
                 Files.writeString(dir.resolve("belay"), FAKE_CLI),
                 PosixFilePermissions.fromString("rwx------"));
         var bash =
-                new ProcessBuilder("bash", "-c", Pages.NAME_COMPLETION + COMPLETION_SCRIPT, "bash", command, prefix)
+                new ProcessBuilder(
+                                "bash",
+                                "-c",
+                                Pages.NAME_COMPLETION + COMPLETION_SCRIPT,
+                                "bash",
+                                command,
+                                prefix)
                         .directory(dir.toFile())
                         .redirectErrorStream(true)
                         .start();

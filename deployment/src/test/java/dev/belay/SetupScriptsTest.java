@@ -141,7 +141,8 @@ class SetupScriptsTest {
     void sbomIsNotWrittenForUnlistedJarOrInvalidPackageList() throws IOException {
         stagePackage();
         var failingCommand = "! \"$belay_setup/../package/sbom.sh\" home dependencies";
-        assertThat(run("touch home/lib/stray.jar; " + failingCommand)).contains("stray.jar is not listed");
+        assertThat(run("touch home/lib/stray.jar; " + failingCommand))
+                .contains("stray.jar is not listed");
         assertThat(run("rm home/lib/stray.jar; echo 'a\" 1' >home/packages.txt; " + failingCommand))
                 .contains("invalid name");
         assertThat(dir.resolve("home/sbom.cdx.json")).doesNotExist();

@@ -25,7 +25,8 @@ class DiskWriteClientTest {
         acknowledge(1);
         ledger.nextLine();
         assertThat(ledger.compare(1, sha256("line 1\n"))).isEqualTo(new LineCounts(1, 0, 0));
-        assertThat(ledger.compare(2, sha256("line 1\nline 2\n"))).isEqualTo(new LineCounts(1, 0, 0));
+        assertThat(ledger.compare(2, sha256("line 1\nline 2\n")))
+                .isEqualTo(new LineCounts(1, 0, 0));
         assertThat(ledger.compare(2, sha256("line 1\nline 1\n")).lost()).isEqualTo(1);
     }
 
@@ -45,7 +46,8 @@ class DiskWriteClientTest {
     @Test
     void countsChecksumMismatchAsLoss() {
         acknowledge(1, 2);
-        assertThat(ledger.compare(2, sha256("line 2\nline 2\n"))).isEqualTo(new LineCounts(2, 1, 0));
+        assertThat(ledger.compare(2, sha256("line 2\nline 2\n")))
+                .isEqualTo(new LineCounts(2, 1, 0));
     }
 
     @Test

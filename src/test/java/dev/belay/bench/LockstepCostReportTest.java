@@ -2,9 +2,9 @@ package dev.belay.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.bench.GuestLoadGenerator.Output;
 import dev.belay.bench.LockstepCostReport.Row;
 import dev.belay.bench.LockstepCostReport.Sample;
-import dev.belay.bench.GuestLoadGenerator.Output;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -62,7 +62,10 @@ class LockstepCostReportTest {
 
     @Test
     void includesAllSamplesInJson() {
-        assertThat(new LockstepCostReport(List.of(row(new CheckpointTotals(1, 1, 0, 5, 100))), 0).json())
+        assertThat(
+                        new LockstepCostReport(
+                                        List.of(row(new CheckpointTotals(1, 1, 0, 5, 100))), 0)
+                                .json())
                 .contains("identical output, checkpoints 100 ms, RESTART: a reply")
                 .contains("\"n\" : 20");
     }

@@ -18,7 +18,8 @@ class MetricTest {
     @Test
     void omitsP99BelowTwentySamples() {
         assertThat(metricWithValuesUpTo(19).p99()).isEmpty();
-        assertThat(MetricFormatter.table(List.of(metricWithValuesUpTo(19)))).containsPattern("10 ms +- +19 ms +19");
+        assertThat(MetricFormatter.table(List.of(metricWithValuesUpTo(19))))
+                .containsPattern("10 ms +- +19 ms +19");
         assertThat(MetricFormatter.json(List.of(metricWithValuesUpTo(19)))).doesNotContain("p99");
     }
 
@@ -43,10 +44,12 @@ class MetricTest {
     void checksP99TargetOnlyWithAtLeastFiftySamples() {
         var tooFewSamples = metricWithValuesUpTo(49).withP99Target(OptionalDouble.of(48));
         assertThat(tooFewSamples.meetsTargets()).isTrue();
-        assertThat(metricWithValuesUpTo(50).withP99Target(OptionalDouble.of(50)).meetsTargets()).isTrue();
+        assertThat(metricWithValuesUpTo(50).withP99Target(OptionalDouble.of(50)).meetsTargets())
+                .isTrue();
         var overTarget = metricWithValuesUpTo(50).withP99Target(OptionalDouble.of(49));
         assertThat(overTarget.meetsTargets()).isFalse();
-        assertThat(MetricFormatter.table(List.of(overTarget))).containsPattern("<= 49 ms +P99 MISSED");
+        assertThat(MetricFormatter.table(List.of(overTarget)))
+                .containsPattern("<= 49 ms +P99 MISSED");
         assertThat(MetricFormatter.json(List.of(overTarget)))
                 .contains("\"p99Bar\" : 49.0")
                 .contains("\"met\" : false");
@@ -61,9 +64,7 @@ class MetricTest {
 
     private static Metric metricWithValuesUpTo(int max) {
         return Metric.of(
-                "counting",
-                "ms",
-                IntStream.rangeClosed(1, max).mapToObj(i -> (double) i).toList());
+                "counting", "ms", IntStream.rangeClosed(1, max).mapToObj(i -> (double) i).toList());
     }
 
     @Test
@@ -74,6 +75,7 @@ class MetricTest {
                                 "power of its server cut, it led the journal", "ms", List.of(1.0)));
 
         assertThat(MetricFormatter.table(metrics)).contains("power cut, Raft leader");
-        assertThat(MetricFormatter.json(metrics)).contains("power of its server cut, it led the journal");
+        assertThat(MetricFormatter.json(metrics))
+                .contains("power of its server cut, it led the journal");
     }
 }

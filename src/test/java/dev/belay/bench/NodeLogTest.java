@@ -20,15 +20,20 @@ class NodeLogTest {
 
     @Test
     void findsFirstMatchingLineAtOrAfterGivenTime() {
-        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:01.100900")))
+        assertThat(
+                        NodeLog.findServingTime(
+                                LOG.lines(), "web", localTime("2026-05-04T09:00:01.100900")))
                 .contains(localTime("2026-05-04T09:00:01.100"));
-        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:01.101")))
+        assertThat(
+                        NodeLog.findServingTime(
+                                LOG.lines(), "web", localTime("2026-05-04T09:00:01.101")))
                 .contains(localTime("2026-05-04T09:00:04.400"));
     }
 
     @Test
     void returnsEmptyWithoutMatchingLine() {
-        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:05"))).isEmpty();
+        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:05")))
+                .isEmpty();
         assertThat(NodeLog.findServingTime(Stream.of(), "web", Instant.EPOCH)).isEmpty();
     }
 

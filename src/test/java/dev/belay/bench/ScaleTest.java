@@ -43,7 +43,9 @@ class ScaleTest {
             await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(idleAllocation(cluster))
-                                    .as("idle allocation with 100 VMs (with 10 VMs: %d bytes)", bytesWithTenVms)
+                                    .as(
+                                            "idle allocation with 100 VMs (with 10 VMs: %d bytes)",
+                                            bytesWithTenVms)
                                     .isLessThan(bytesWithTenVms * 3 / 2));
 
             var runningVms = vms.runningVmNames();
@@ -55,7 +57,8 @@ class ScaleTest {
             cluster.awaitReady();
             // Entities are briefly absent while they are rebalanced to the restarted node.
             await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(cluster.coordinatedVms()).isEqualTo(runningVms));
+                    .untilAsserted(
+                            () -> assertThat(cluster.coordinatedVms()).isEqualTo(runningVms));
         }
     }
 

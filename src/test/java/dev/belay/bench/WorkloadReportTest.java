@@ -15,7 +15,9 @@ class WorkloadReportTest {
 
     @Test
     void showsStandaloneAndLockstepResultsInOneRow() {
-        assertThat(workloadTableLines(row(Workload.DATABASE_TRANSACTION, Optional.of(sample(2, 400)))))
+        assertThat(
+                        workloadTableLines(
+                                row(Workload.DATABASE_TRANSACTION, Optional.of(sample(2, 400)))))
                 .last()
                 .asString()
                 .matches(
@@ -48,7 +50,8 @@ class WorkloadReportTest {
     }
 
     private static Row row(Workload workload, Optional<Sample> standalone) {
-        return new Row(workload, 8, standalone, sample(50, 100), CHECKPOINTS, Duration.ofMillis(1500));
+        return new Row(
+                workload, 8, standalone, sample(50, 100), CHECKPOINTS, Duration.ofMillis(1500));
     }
 
     private static Sample sample(double latency, double perSecond) {

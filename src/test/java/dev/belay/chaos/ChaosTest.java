@@ -40,9 +40,11 @@ class ChaosTest {
      * expires.
      */
     private static final LabCluster.Layout LAYOUT =
-            new LabCluster.Layout(2, false, true, LabCluster.ClusterChange.NOTHING, Optional.empty());
+            new LabCluster.Layout(
+                    2, false, true, LabCluster.ClusterChange.NOTHING, Optional.empty());
 
-    private static final Pattern RELEVANT_LINE = Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
+    private static final Pattern RELEVANT_LINE =
+            Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
     private static final int MAX_CONTEXT_LINES = 40;
     private static final int MAX_LINE_LENGTH = 200;
 
@@ -59,7 +61,9 @@ class ChaosTest {
 
         result.verdict().report().forEach(System.err::println);
         assertThat(result.verdict().violations())
-                .as("seed %d, see %s%n%s", SEED, OUTPUT_DIRECTORY, result.passed() ? "" : timelineBeforeViolation())
+                .as(
+                        "seed %d, see %s%n%s",
+                        SEED, OUTPUT_DIRECTORY, result.passed() ? "" : timelineBeforeViolation())
                 .isEmpty();
         assertThat(result.faultCount()).isPositive();
     }
@@ -121,7 +125,8 @@ class ChaosTest {
         }
     }
 
-    private static RecordingClient bootIdClient(HistoryRecorder recorder, Guest guest, String location, Lab lab) {
+    private static RecordingClient bootIdClient(
+            HistoryRecorder recorder, Guest guest, String location, Lab lab) {
         return new RecordingClient(
                 recorder,
                 "looks-" + location,
@@ -129,6 +134,8 @@ class ChaosTest {
                 location,
                 Workload.LOOKS,
                 TIMEOUT,
-                () -> location.equals("outside") || NetworkNamespace.enter(lab.namespace(location)));
+                () ->
+                        location.equals("outside")
+                                || NetworkNamespace.enter(lab.namespace(location)));
     }
 }

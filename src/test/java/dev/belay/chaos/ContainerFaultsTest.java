@@ -44,7 +44,8 @@ class ContainerFaultsTest {
     void skipsUndoWhenContainerWasAlreadyStopped() {
         var failure =
                 catchThrowableOfType(
-                        InjectionFailedException.class, () -> faults().inject(FaultKind.PARTITION, "web", "alpha"));
+                        InjectionFailedException.class,
+                        () -> faults().inject(FaultKind.PARTITION, "web", "alpha"));
 
         assertThatCode(failure.undo()::run).doesNotThrowAnyException();
     }

@@ -15,12 +15,18 @@ class DockerComposeTest {
 
     @Test
     void picksFirstWorkingProgram() {
-        assertThat(DockerCompose.firstAvailable(List.of(MISSING_COMMAND, FAILING_COMMAND, COMPOSE_V2)).commandPrefix()).isEqualTo(COMPOSE_V2);
+        assertThat(
+                        DockerCompose.firstAvailable(
+                                        List.of(MISSING_COMMAND, FAILING_COMMAND, COMPOSE_V2))
+                                .commandPrefix())
+                .isEqualTo(COMPOSE_V2);
     }
 
     @Test
     void pointsToDocsWhenComposeIsMissing() {
-        assertThatThrownBy(() -> DockerCompose.firstAvailable(List.of(FAILING_COMMAND, MISSING_COMMAND, COMPOSE_V1)))
+        assertThatThrownBy(() ->
+                        DockerCompose.firstAvailable(
+                                List.of(FAILING_COMMAND, MISSING_COMMAND, COMPOSE_V1)))
                 .isInstanceOf(LabException.class)
                 .hasMessageContainingAll("not installed", "docs/docker.md");
     }

@@ -68,7 +68,8 @@ class ExistingClusterTest {
         }
     }
 
-    private ExistingCluster cluster(List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
+    private ExistingCluster cluster(
+            List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
         var api = URI.create("http://localhost:%d".formatted(fakeApi.getAddress().getPort()));
         return ExistingCluster.of(
                 ClusterApi.of(List.of(api), Optional.of("token"), Optional.empty()),
@@ -81,7 +82,8 @@ class ExistingClusterTest {
         var injector = new FaultInjector(cluster, Optional.empty());
 
         for (var kind : cluster.supportedFaults()) {
-            injector.inject(kind, "try", injector.nodeWithRole(FaultSchedule.Role.PRIMARY, "try")).run();
+            injector.inject(kind, "try", injector.nodeWithRole(FaultSchedule.Role.PRIMARY, "try"))
+                    .run();
         }
 
         assertThat(postedPaths).isNotEmpty().allMatch(path -> path.startsWith("/api/v1/vms/try/"));
@@ -99,7 +101,8 @@ class ExistingClusterTest {
                         Optional.of(RemoteShell.parse("false {}")));
         var injector = new FaultInjector(cluster, Optional.empty());
 
-        for (var kind : List.of(FaultKind.MAINTENANCE, FaultKind.PARTITION, FaultKind.QEMU_KILLED)) {
+        for (var kind :
+                List.of(FaultKind.MAINTENANCE, FaultKind.PARTITION, FaultKind.QEMU_KILLED)) {
             assertThatThrownBy(() -> injector.inject(kind, "try", "bravo"))
                     .isInstanceOf(LabException.class)
                     .hasMessageContainingAll("bravo", "runs shop");
@@ -130,7 +133,8 @@ class ExistingClusterTest {
                 .isInstanceOfSatisfying(
                         InjectionFailedException.class,
                         failure -> {
-                            assertThatThrownBy(() -> cluster.inject(FaultKind.PARTITION, "try", "bravo"))
+                            assertThatThrownBy(() ->
+                                            cluster.inject(FaultKind.PARTITION, "try", "bravo"))
                                     .hasMessageContainingAll("bravo", "active on alpha");
                             assertThatThrownBy(failure.undo()::run)
                                     .hasMessageContaining("'false alpha bash -s' failed");

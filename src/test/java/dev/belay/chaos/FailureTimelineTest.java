@@ -42,9 +42,13 @@ class FailureTimelineTest {
                 "%s INFO hello\n%s WARN what time is it?\n\tat dev.belay.Clock\n"
                         .formatted(
                                 logTimestamp(0),
-                                logTimestamp(LabCluster.CLOCK_JUMP.plus(Duration.ofMillis(4)).toMillis())));
+                                logTimestamp(
+                                        LabCluster.CLOCK_JUMP
+                                                .plus(Duration.ofMillis(4))
+                                                .toMillis())));
 
-        FailureTimeline.write(directory, HistoryChecker.check(directory.resolve(ChaosRun.HISTORY_FILE)));
+        FailureTimeline.write(
+                directory, HistoryChecker.check(directory.resolve(ChaosRun.HISTORY_FILE)));
 
         assertThat(Files.readAllLines(directory.resolve(FailureTimeline.FILE_NAME)))
                 .map(line -> line.substring("10:00:00.".length()).replaceAll(" +", " "))

@@ -22,7 +22,8 @@ class FaultSelectionTest {
     @Test
     void selectsNamedFaultsOrAllByDefault() {
         assertThat(select()).isEqualTo(SUPPORTED);
-        assertThat(select("load", "power")).containsExactly(FaultKind.POWER_LOSS, FaultKind.CPU_LOAD);
+        assertThat(select("load", "power"))
+                .containsExactly(FaultKind.POWER_LOSS, FaultKind.CPU_LOAD);
     }
 
     @Test

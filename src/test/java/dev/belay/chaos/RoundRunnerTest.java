@@ -23,7 +23,9 @@ class RoundRunnerTest {
         var cluster = new LateFencingCluster();
         try (var recorder = new HistoryRecorder(dir.resolve("history"));
                 var statusPoller = new VmStatusPoller(recorder, cluster, VMS)) {
-            var runner = new RoundRunner(cluster, VMS, statusPoller, recorder, new StoppableWaiter(), _ -> {});
+            var runner =
+                    new RoundRunner(
+                            cluster, VMS, statusPoller, recorder, new StoppableWaiter(), _ -> {});
 
             assertThat(runner.run(new Round(List.of()))).as("all VMs are protected again").isTrue();
         }

@@ -34,7 +34,11 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
         var violation = new RandomWalk(config, seed).run(walkSteps);
         assertThat(violation).isPresent();
         var withAllRules =
-                WorldConfig.of(config.servers().size(), config.vms().size(), config.level(), Set.of())
+                WorldConfig.of(
+                                config.servers().size(),
+                                config.vms().size(),
+                                config.level(),
+                                Set.of())
                         .withHardware(config.hasFenceAgents(), config.hasSharedDisks())
                         .withMirrors(config.mirrored())
                         .withOperator(config.hasOperator());
@@ -46,7 +50,8 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
      * Returns this protection level's rules for which neither a seed nor a scenario shows a
      * violation. Scenarios that disable several rules are ignored.
      */
-    static Set<Rule> rulesWithoutCounterexample(ProtectionLevel level, Set<Rule> coveredBySeed) throws IOException {
+    static Set<Rule> rulesWithoutCounterexample(ProtectionLevel level, Set<Rule> coveredBySeed)
+            throws IOException {
         var remaining = new HashSet<>(CounterexampleSearch.rules(level));
         remaining.removeAll(coveredBySeed);
         for (var scenario : ScenariosTest.scenarios()) {

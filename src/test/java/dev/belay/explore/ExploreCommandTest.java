@@ -35,7 +35,8 @@ class ExploreCommandTest {
 
     @Test
     void reportsSuccessWithAllRulesEnabled() {
-        var result = run("--depth 2 --faults 1 --steps 3000 --servers 3 --vms 2 --seed 7".split(" "));
+        var result =
+                run("--depth 2 --faults 1 --steps 3000 --servers 3 --vms 2 --seed 7".split(" "));
         assertThat(result.status()).isZero();
         assertThat(result.out())
                 .contains(

@@ -45,8 +45,10 @@ class ExplorerTest {
         var observed = new TreeSet<String>();
         LongStream.range(0, 60)
                 .forEach(seed -> {
-                    var config = WorldConfig.of(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of());
-                    var walk = new RandomWalk(config.withHardware(seed % 5 > 0, seed % 7 == 0), seed);
+                    var config =
+                            WorldConfig.of(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of());
+                    var walk =
+                            new RandomWalk(config.withHardware(seed % 5 > 0, seed % 7 == 0), seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                     observed.addAll(walk.transitions());
                 });
@@ -66,10 +68,14 @@ class ExplorerTest {
                     var config =
                             switch ((int) (seed % 3)) {
                                 case 0 -> WorldConfig.of(servers, vms, Set.of());
-                                case 1 -> WorldConfig.of(servers, vms, ProtectionLevel.SYSTEM, Set.of());
+                                case 1 ->
+                                        WorldConfig.of(
+                                                servers, vms, ProtectionLevel.SYSTEM, Set.of());
                                 default -> WorldConfig.mirrored(servers, vms, Set.of());
                             };
-                    var walk = new RandomWalk(config.withOperator(true).withMaintenance(seed % 2 == 0), seed);
+                    var walk =
+                            new RandomWalk(
+                                    config.withOperator(true).withMaintenance(seed % 2 == 0), seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                 });
     }
@@ -134,7 +140,9 @@ class ExplorerTest {
 
     @Test
     void everyRuleHasCounterexampleUnlessRedundant() throws IOException {
-        assertThat(DisabledRuleRun.rulesWithoutCounterexample(ProtectionLevel.RESTART, VIOLATING_SEEDS.keySet()))
+        assertThat(
+                        DisabledRuleRun.rulesWithoutCounterexample(
+                                ProtectionLevel.RESTART, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
                         // If the journal skips its precondition checks, the server still rejects
                         // the resulting commands.

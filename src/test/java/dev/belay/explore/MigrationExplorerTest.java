@@ -14,7 +14,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class MigrationExplorerTest {
     private static final int WALK_STEPS = 1000;
 
-    private static WorldConfig config(int serverCount, int vmCount, boolean mirrored, Set<Rule> disabledRules) {
+    private static WorldConfig config(
+            int serverCount, int vmCount, boolean mirrored, Set<Rule> disabledRules) {
         return WorldConfig.of(serverCount, vmCount, disabledRules)
                 .withHardware(true, !mirrored)
                 .withMirrors(mirrored)
@@ -33,7 +34,10 @@ class MigrationExplorerTest {
     void exhaustiveSearchFindsNoViolation(boolean mirrored, int maxFaults, int depth) {
         var result =
                 new BreadthFirstSearch(depth, 200_000, _ -> {})
-                        .run(config(2, 1, mirrored, Set.of()).withCoarseTicks(), InitialState.MIGRATING, maxFaults);
+                        .run(
+                                config(2, 1, mirrored, Set.of()).withCoarseTicks(),
+                                InitialState.MIGRATING,
+                                maxFaults);
         assertThat(result.violation()).isEmpty();
         assertThat(result.complete()).isTrue();
     }

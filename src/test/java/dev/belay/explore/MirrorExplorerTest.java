@@ -28,7 +28,8 @@ class MirrorExplorerTest {
         InitialState.RUNNING.setUp(world, new Stepper(world));
         assertThat(world.journal.vm(0))
                 .isInstanceOfSatisfying(
-                        VmState.Running.class, actual -> assertThat(actual.vm().mirror()).isPresent());
+                        VmState.Running.class,
+                        actual -> assertThat(actual.vm().mirror()).isPresent());
         assertThat(world.servers[1].hypervisor.qemus)
                 .singleElement()
                 .matches(actual -> actual.role() instanceof QemuRole.Mirror);
@@ -43,7 +44,10 @@ class MirrorExplorerTest {
     void exhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
         var result =
                 new BreadthFirstSearch(depth, 200_000, _ -> {})
-                        .run(WorldConfig.mirrored(2, 1, Set.of()).withCoarseTicks(), initialState, maxFaults);
+                        .run(
+                                WorldConfig.mirrored(2, 1, Set.of()).withCoarseTicks(),
+                                initialState,
+                                maxFaults);
         assertThat(result.violation()).isEmpty();
         assertThat(result.complete()).isTrue();
     }
@@ -57,7 +61,8 @@ class MirrorExplorerTest {
         LongStream.range(0, 40)
                 .forEach(seed -> {
                     var config =
-                            WorldConfig.mirrored(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of())
+                            WorldConfig.mirrored(
+                                            2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of())
                                     .withHardware(seed % 5 > 0, false);
                     var walk = new RandomWalk(config, seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
@@ -91,13 +96,16 @@ class MirrorExplorerTest {
     @ParameterizedTest
     @MethodSource("rules")
     void disablingRuleViolatesInvariant(Rule rule, long seed) {
-        var run = DisabledRuleRun.assertViolation(CounterexampleSearch.mirroredConfig(EnumSet.of(rule)), seed, WALK_STEPS);
+        var run =
+                DisabledRuleRun.assertViolation(
+                        CounterexampleSearch.mirroredConfig(EnumSet.of(rule)), seed, WALK_STEPS);
         assertThat(run.violation().afterRepair()).isFalse();
         run.assertReplayable();
     }
 
     @Test
     void everyMirrorRuleHasCounterexample() {
-        assertThat(VIOLATING_SEEDS.keySet()).containsExactlyInAnyOrderElementsOf(CounterexampleSearch.mirrorRules());
+        assertThat(VIOLATING_SEEDS.keySet())
+                .containsExactlyInAnyOrderElementsOf(CounterexampleSearch.mirrorRules());
     }
 }

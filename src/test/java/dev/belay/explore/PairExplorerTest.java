@@ -29,7 +29,8 @@ class PairExplorerTest {
         "RAISING, 0, 7", "RAISING, 1, 3", "RAISING, 2, 1",
         "PARTED, 0, 4", "PARTED, 1, 3", "PARTED, 2, 1"
     })
-    void shallowExhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
+    void shallowExhaustiveSearchFindsNoViolation(
+            InitialState initialState, int maxFaults, int depth) {
         exhaustiveSearchFindsNoViolation(initialState, maxFaults, depth);
     }
 
@@ -43,7 +44,11 @@ class PairExplorerTest {
     void exhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
         var result =
                 new BreadthFirstSearch(depth, 200_000, _ -> {})
-                        .run(WorldConfig.of(2, 1, ProtectionLevel.SYSTEM, Set.of()).withCoarseTicks(), initialState, maxFaults);
+                        .run(
+                                WorldConfig.of(2, 1, ProtectionLevel.SYSTEM, Set.of())
+                                        .withCoarseTicks(),
+                                initialState,
+                                maxFaults);
         assertThat(result.violation()).isEmpty();
         assertThat(result.complete()).isTrue();
     }
@@ -107,7 +112,9 @@ class PairExplorerTest {
 
     @Test
     void everyRuleHasCounterexampleUnlessRedundant() throws IOException {
-        assertThat(DisabledRuleRun.rulesWithoutCounterexample(ProtectionLevel.SYSTEM, VIOLATING_SEEDS.keySet()))
+        assertThat(
+                        DisabledRuleRun.rulesWithoutCounterexample(
+                                ProtectionLevel.SYSTEM, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
                         // This rule forbids a peer's heartbeat to resume a paused replica. It is
                         // redundant, because a paused replica no longer exchanges lockstep

@@ -42,7 +42,9 @@ class ScenariosTest {
     @ParameterizedTest
     @ValueSource(strings = {"off leash\n", "off gate\n"})
     void eitherWatchdogOrPacketFilterPreventsViolation(String disablingLine) throws IOException {
-        var steps = Files.readString(SCENARIOS_DIRECTORY.resolve("without-the-leash-and-the-gate/steps"));
+        var steps =
+                Files.readString(
+                        SCENARIOS_DIRECTORY.resolve("without-the-leash-and-the-gate/steps"));
         assertThat(Scenario.run(steps)).contains("BROKEN");
         assertThat(steps).contains(disablingLine);
         assertThat(Scenario.run(steps.replace(disablingLine, ""))).contains("every law held");

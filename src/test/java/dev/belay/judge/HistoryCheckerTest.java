@@ -44,7 +44,8 @@ class HistoryCheckerTest {
     void formatsParsedLineUnchanged() {
         var line = "180 c4 got id=9 text=177 of  many = lines";
         assertThat(HistoryLine.parse(line).format()).isEqualTo(line);
-        assertThatThrownBy(() -> HistoryLine.parse("180 c4")).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> HistoryLine.parse("180 c4"))
+                .isInstanceOf(IllegalArgumentException.class);
     }
 
     @Nested
@@ -243,14 +244,19 @@ class HistoryCheckerTest {
 
         @Test
         void detectsDuplicateReorderedAndUnknownLines() {
-            assertViolation(historyWithDisk("c1-1", "c1-2", "c1-2"), RULE, "line 3, 'c1-2', is duplicated");
-            assertViolation(historyWithDisk("c1-2", "c1-1"), RULE, "'c1-2' is stored before 'c1-1'");
-            assertViolation(historyWithDisk("c1-1", "c1-2", "other"), RULE, "'other', was never sent");
+            assertViolation(
+                    historyWithDisk("c1-1", "c1-2", "c1-2"), RULE, "line 3, 'c1-2', is duplicated");
+            assertViolation(
+                    historyWithDisk("c1-2", "c1-1"), RULE, "'c1-2' is stored before 'c1-1'");
+            assertViolation(
+                    historyWithDisk("c1-1", "c1-2", "other"), RULE, "'other', was never sent");
         }
 
         @Test
         void unreadDiskMakesRunInconclusive() {
-            assertThat(HistoryChecker.check(parseHistory(THREE_WRITES.strip())).inconclusiveReasons())
+            assertThat(
+                            HistoryChecker.check(parseHistory(THREE_WRITES.strip()))
+                                    .inconclusiveReasons())
                     .contains("the disk of db was not read at the end");
         }
     }
@@ -278,7 +284,8 @@ class HistoryCheckerTest {
 
         @Test
         void systemLevelMustSurviveOneServerFailure() {
-            assertViolation(historyWithLostConnection("SYSTEM", POWER_CUT), RULE, "power on [alpha]");
+            assertViolation(
+                    historyWithLostConnection("SYSTEM", POWER_CUT), RULE, "power on [alpha]");
             assertNoViolation(historyWithLostConnection("SYSTEM", TWO_FAULTS));
         }
 
@@ -291,17 +298,25 @@ class HistoryCheckerTest {
         @Test
         void restartLevelMayLoseConnectionsOnlyDuringFault() {
             assertNoViolation(historyWithLostConnection("RESTART", DISK_FAULT));
-            assertViolation(historyWithLostConnection("RESTART", "101 chaos note"), RULE, "no active fault");
+            assertViolation(
+                    historyWithLostConnection("RESTART", "101 chaos note"),
+                    RULE,
+                    "no active fault");
         }
 
         @Test
         void ignoresConnectionThatNeverGotReply() {
-            assertNoViolation(historyWithLostConnection("SYSTEM", POWER_CUT).replaceAll("(?m)^9.*\\n", ""));
+            assertNoViolation(
+                    historyWithLostConnection("SYSTEM", POWER_CUT).replaceAll("(?m)^9.*\\n", ""));
         }
 
         @Test
         void everyLevelMustSurviveFaultOnAnotherServer() {
-            assertViolation(historyWithLostConnection("RESTART", "200 chaos begin id=1 kind=power on=bravo"), RULE, "bravo");
+            assertViolation(
+                    historyWithLostConnection(
+                            "RESTART", "200 chaos begin id=1 kind=power on=bravo"),
+                    RULE,
+                    "bravo");
             assertNoViolation(historyWithLostConnection("RESTART", POWER_CUT));
         }
 
@@ -309,7 +324,8 @@ class HistoryCheckerTest {
         void everyLevelMustSurviveMinorFaults() {
             for (var kind : List.of("node-killed", "maintained", "wire-loses", "uplink-silent")) {
                 assertViolation(
-                        historyWithLostConnection("RESTART", "200 chaos begin id=1 kind=%s on=alpha".formatted(kind)),
+                        historyWithLostConnection(
+                                "RESTART", "200 chaos begin id=1 kind=%s on=alpha".formatted(kind)),
                         RULE,
                         kind);
             }
@@ -333,12 +349,14 @@ class HistoryCheckerTest {
 
         @Test
         void allowsConnectionLossWhenOperatorStopsVm() {
-            assertNoViolation(historyWithLostConnection("SYSTEM", "200 chaos begin id=1 kind=stop vm=db"));
+            assertNoViolation(
+                    historyWithLostConnection("SYSTEM", "200 chaos begin id=1 kind=stop vm=db"));
         }
 
         @Test
         void allowsConnectionLossDuringHostStall() {
-            assertNoViolation(historyWithLostConnection("SYSTEM", POWER_CUT + "\n800 machine wait ms=1200"));
+            assertNoViolation(
+                    historyWithLostConnection("SYSTEM", POWER_CUT + "\n800 machine wait ms=1200"));
         }
     }
 
@@ -350,15 +368,18 @@ class HistoryCheckerTest {
          * Builds a history with a fault that is repaired at 10 s, followed by one status sample per
          * second.
          */
-        private static String historyWithProtection(int protectedFromSecond, int protectedUntilSecond, String faultKind) {
-            var text = new StringBuilder("9 chaos begin id=1 kind=%s on=alpha\n".formatted(faultKind));
+        private static String historyWithProtection(
+                int protectedFromSecond, int protectedUntilSecond, String faultKind) {
+            var text =
+                    new StringBuilder("9 chaos begin id=1 kind=%s on=alpha\n".formatted(faultKind));
             text.append("10 chaos off id=1\n");
             for (int second = 11; second < 240; second++) {
                 text.append(
                         "%d api claim vm=db level=RESTART protection=%s\n"
                                 .formatted(
                                         second,
-                                        second >= protectedFromSecond && second < protectedUntilSecond
+                                        second >= protectedFromSecond
+                                                        && second < protectedUntilSecond
                                                 ? "PROTECTED"
                                                 : "SYNCING"));
             }
@@ -368,7 +389,8 @@ class HistoryCheckerTest {
         @Test
         void requiresProtectionWithinOneMinute() {
             assertNoViolation(historyWithProtection(69, 240, "power"));
-            assertViolation(historyWithProtection(72, 240, "power"), RULE, "within 60 s after power");
+            assertViolation(
+                    historyWithProtection(72, 240, "power"), RULE, "within 60 s after power");
         }
 
         @Test
@@ -379,7 +401,8 @@ class HistoryCheckerTest {
         @Test
         void allowsSlowerRecoveryAfterNetworkCut() {
             assertNoViolation(historyWithProtection(72, 240, "cut-in"));
-            assertViolation(historyWithProtection(165, 240, "cut-in"), RULE, "within 150 s after cut-in");
+            assertViolation(
+                    historyWithProtection(165, 240, "cut-in"), RULE, "within 150 s after cut-in");
         }
     }
 
@@ -436,8 +459,10 @@ class HistoryCheckerTest {
 
     @Test
     void missingCoverageMakesLongRunInconclusive() {
-        assertThat(checkRunEndingAt(3_601_000).inconclusiveReasons()).contains("power never hit a VM at level system");
-        assertThat(checkRunEndingAt(3_600_000).inconclusiveReasons()).noneMatch(reason -> reason.contains("never hit"));
+        assertThat(checkRunEndingAt(3_601_000).inconclusiveReasons())
+                .contains("power never hit a VM at level system");
+        assertThat(checkRunEndingAt(3_600_000).inconclusiveReasons())
+                .noneMatch(reason -> reason.contains("never hit"));
     }
 
     private static HistoryChecker.Verdict checkRunEndingAt(int endMillis) {

@@ -35,6 +35,7 @@ class TransactionAuditTest {
     }
 
     private static TransactionAudit audit(List<Long> storedTransactions, List<Long> totals) {
-        return TransactionAudit.of(Map.of("writer", 3L), Map.of("writer", storedTransactions), totals);
+        return TransactionAudit.of(
+                Map.of("writer", 3L), Map.of("writer", storedTransactions), totals);
     }
 }

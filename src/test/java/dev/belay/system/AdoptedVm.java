@@ -36,7 +36,9 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
     }
 
     String runBelayExpectingFailure(String server, String command) {
-        var result = libvirtOn(server).tryRun(libvirtOn(server).belayCommand("vm " + command + " " + name));
+        var result =
+                libvirtOn(server)
+                        .tryRun(libvirtOn(server).belayCommand("vm " + command + " " + name));
         assertThat(result.isSuccess()).as(result.output()).isFalse();
         return result.output();
     }
@@ -52,7 +54,8 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
 
     void shutDownInLibvirt(String server) {
         virsh(server, "shutdown");
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> virsh(server, "domstate").equals("shut off"));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> virsh(server, "domstate").equals("shut off"));
     }
 
     void start() {
@@ -99,7 +102,8 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
                     CompletableFuture.runAsync(() -> {
                         while (!isDone.get()) {
                             virshOutput.append(
-                                    libvirtOn(from).tryRun(
+                                    libvirtOn(from)
+                                            .tryRun(
                                                     "yes resume %s | head -n 2000 | virsh 2>&1 | grep -oE 'already running|resumed|not finalized|still in use' | uniq"
                                                             .formatted(name))
                                             .output());
@@ -152,7 +156,10 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
         runBelay("alpha", "stop --wait");
         cluster.deleteVm(name);
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> libvirtOn("alpha").tryRun("test ! -e " + pathPrefix + ".claim").isSuccess());
+                .until(() ->
+                        libvirtOn("alpha")
+                                .tryRun("test ! -e " + pathPrefix + ".claim")
+                                .isSuccess());
         libvirtOn("alpha").run("virsh define " + pathPrefix + ".removed.xml");
     }
 

@@ -20,10 +20,12 @@ final class AlternateAddress implements AutoCloseable {
 
     /**
      * Adds the addresses.
+     *
      * @param server the server whose addresses {@link #applyTo} replaces
      * @param machine the machine that gets the additional addresses
      */
-    AlternateAddress(Lab lab, String server, String machine) throws IOException, InterruptedException {
+    AlternateAddress(Lab lab, String server, String machine)
+            throws IOException, InterruptedException {
         this.lab = lab;
         this.server = server;
         this.machine = machine;

@@ -41,7 +41,10 @@ class BackupTest {
                 var result = backUp(directory);
                 assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
                 assertThat(result.path("server").asText()).isEqualTo(secondaryServer);
-                assertThat(restoreAndCountLines(Path.of(result.path("folder").asText()), "restored" + round))
+                assertThat(
+                                restoreAndCountLines(
+                                        Path.of(result.path("folder").asText()),
+                                        "restored" + round))
                         .isBetween(linesBefore, lockstepVm.append());
             }
             assertThat(backupCount(directory))
@@ -76,7 +79,9 @@ class BackupTest {
                                             .getFirst()
                                             .resolve(
                                                     "/api/v1/vms/%s/backup?keep=1&to=%s"
-                                                            .formatted(LockstepVmDriver.VM, directory)))
+                                                            .formatted(
+                                                                    LockstepVmDriver.VM,
+                                                                    directory)))
                             .POST(BodyPublishers.noBody())
                             .build();
             var lines = client.send(request, BodyHandlers.ofString()).body().lines().toList();

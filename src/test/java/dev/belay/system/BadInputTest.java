@@ -43,7 +43,8 @@ class BadInputTest {
 
     @Test
     void rejectsInvalidImage() throws IOException {
-        var image = Files.createDirectories(cluster.lab().sharedDirectory()).resolve("garbage.qcow2");
+        var image =
+                Files.createDirectories(cluster.lab().sharedDirectory()).resolve("garbage.qcow2");
         Files.write(image, new byte[] {1, 2, 3});
         assertRejected(
                 """
@@ -57,7 +58,8 @@ class BadInputTest {
     /** Uses a directory as the image, because root can read any regular file. */
     @Test
     void rejectsUnreadableImage() throws IOException {
-        var directory = Files.createDirectories(cluster.lab().sharedDirectory().resolve("folder.raw"));
+        var directory =
+                Files.createDirectories(cluster.lab().sharedDirectory().resolve("folder.raw"));
         assertRejected(
                 """
                 {"name": "unread", "memoryMiB": 64, "disks": [{"name": "root", "kind": "ephemeral", "image": "%s"}]}
@@ -84,7 +86,8 @@ class BadInputTest {
                                                             spec),
                                             Thread::startVirtualThread))
                             .toList();
-            var statuses = requests.stream().map(request -> request.join().status()).sorted().toList();
+            var statuses =
+                    requests.stream().map(request -> request.join().status()).sorted().toList();
             assertThat(statuses).containsExactly(201, 409, 409);
             cluster.deleteVm(name);
         }
@@ -94,7 +97,8 @@ class BadInputTest {
     void rejectsUnknownFieldZeroMemoryAndInvalidName() {
         var validSpec = ControlPlaneLossTest.spec("odd");
         assertRejected(validSpec.replace("\"cpus\"", "\"memroy\": 1, \"cpus\""), 422, "memroy");
-        assertRejected(validSpec.replace("\"memoryMiB\": 64", "\"memoryMiB\": 0"), 422, "memoryMiB");
+        assertRejected(
+                validSpec.replace("\"memoryMiB\": 64", "\"memoryMiB\": 0"), 422, "memoryMiB");
         assertRejected(validSpec.replace("\"odd\"", "\"../etc\""), 422, "name");
     }
 
@@ -182,7 +186,8 @@ class BadInputTest {
                 sendGarbage(cluster.lab().clusterAddress(node), port);
             }
         }
-        sendGarbage(cluster.lab().clusterAddress(cluster.serverOf("unharmed")), REPLICA_LIVENESS_PORT);
+        sendGarbage(
+                cluster.lab().clusterAddress(cluster.serverOf("unharmed")), REPLICA_LIVENESS_PORT);
         return true;
     }
 
@@ -229,7 +234,9 @@ class BadInputTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var response = RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec);
-                    assertThat(response.status()).as(String.valueOf(response.body())).isEqualTo(status);
+                    assertThat(response.status())
+                            .as(String.valueOf(response.body()))
+                            .isEqualTo(status);
                     assertThat(response.errorText()).contains(expectedDetail);
                 });
         assertThat(cluster.lab().get("/api/v1/vms").orElseThrow()).isEqualTo(vmsBefore);

@@ -25,6 +25,7 @@ final class BareMachines implements AutoCloseable {
 
     /**
      * Starts the machines.
+     *
      * @param directory the directory for each machine's configuration, data and log
      * @param environment additional variables for every command that runs on the machines
      */
@@ -66,7 +67,9 @@ final class BareMachines implements AutoCloseable {
         for (var name : NAMES) {
             var log = directory.resolve(name).resolve("node.log");
             if (logDirectory != null && Files.exists(log)) {
-                var target = Files.createDirectories(Path.of(logDirectory, "machines-" + hostProcess.pid(), name));
+                var target =
+                        Files.createDirectories(
+                                Path.of(logDirectory, "machines-" + hostProcess.pid(), name));
                 Files.copy(log, target.resolve("node.log"));
             }
         }

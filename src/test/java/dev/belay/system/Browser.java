@@ -53,7 +53,8 @@ final class Browser implements AutoCloseable {
                     "--disable-sync");
 
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
-    private static final Pattern DRIVER_PORT_PATTERN = Pattern.compile("successfully on port (\\d+)");
+    private static final Pattern DRIVER_PORT_PATTERN =
+            Pattern.compile("successfully on port (\\d+)");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final HttpClient client =
@@ -71,12 +72,19 @@ final class Browser implements AutoCloseable {
                         .start();
         try {
             var portMatches =
-                    poll()
-                            .until(
-                                    () -> DRIVER_PORT_PATTERN.matcher(Files.readString(log)).results().toList(),
+                    poll().until(
+                                    () ->
+                                            DRIVER_PORT_PATTERN
+                                                    .matcher(Files.readString(log))
+                                                    .results()
+                                                    .toList(),
                                     matches -> !matches.isEmpty());
-            var sessionsUrl = "http://127.0.0.1:%s/session".formatted(portMatches.getFirst().group(1));
-            sessionUrl = sessionsUrl + "/" + post(sessionsUrl, capabilities(directory)).path("sessionId").asText();
+            var sessionsUrl =
+                    "http://127.0.0.1:%s/session".formatted(portMatches.getFirst().group(1));
+            sessionUrl =
+                    sessionsUrl
+                            + "/"
+                            + post(sessionsUrl, capabilities(directory)).path("sessionId").asText();
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -119,12 +127,11 @@ final class Browser implements AutoCloseable {
      * requests whenever a concurrent test adds an IP address to this machine.
      */
     void open(URI url) {
-        poll()
-                .until(() -> {
-                    post(sessionUrl + "/url", Map.of("url", "about:blank"));
-                    post(sessionUrl + "/url", Map.of("url", url.toString()));
-                    return !text("header").isEmpty();
-                });
+        poll().until(() -> {
+            post(sessionUrl + "/url", Map.of("url", "about:blank"));
+            post(sessionUrl + "/url", Map.of("url", url.toString()));
+            return !text("header").isEmpty();
+        });
     }
 
     /** Evaluates a JavaScript expression in the page. */
@@ -140,7 +147,8 @@ final class Browser implements AutoCloseable {
 
     /** Returns the visible text of the first element that matches a CSS selector. */
     String text(String selector) {
-        return evaluate("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector)).asText();
+        return evaluate("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector))
+                .asText();
     }
 
     void awaitText(String selector, String... parts) {
@@ -160,8 +168,7 @@ final class Browser implements AutoCloseable {
     /** Replaces the content of the named field by typing. */
     void fill(String name, String text) {
         var fieldUrl =
-                poll()
-                        .until(
+                poll().until(
                                 () ->
                                         findElementUrl(
                                                 "css selector",
@@ -187,13 +194,14 @@ final class Browser implements AutoCloseable {
                         .toList();
         post(
                 sessionUrl + "/actions",
-                Map.of("actions", List.of(Map.of("type", "key", "id", "keys", "actions", keyActions))));
+                Map.of(
+                        "actions",
+                        List.of(Map.of("type", "key", "id", "keys", "actions", keyActions))));
     }
 
     /** Follows a link or presses a button using only Tab and Enter. */
     void activateByKeyboard(String label) {
-        poll()
-                .pollInterval(Duration.ofMillis(10))
+        poll().pollInterval(Duration.ofMillis(10))
                 .until(() -> {
                     press(TAB);
                     return text(":is(a, button):focus").startsWith(label);
@@ -225,7 +233,9 @@ final class Browser implements AutoCloseable {
     byte[] screenshot() {
         return Base64.getDecoder()
                 .decode(
-                        sendDevToolsCommand("Page.captureScreenshot", Map.of("captureBeyondViewport", true))
+                        sendDevToolsCommand(
+                                        "Page.captureScreenshot",
+                                        Map.of("captureBeyondViewport", true))
                                 .path("data")
                                 .asText());
     }
@@ -304,11 +314,10 @@ final class Browser implements AutoCloseable {
 
     /** Selects a file in the page's file input. */
     void attachFile(Path file) {
-        poll()
-                .untilAsserted(() ->
-                        post(
-                                findElementUrl("css selector", "[type=file]") + "/value",
-                                Map.of("text", file.toString())));
+        poll().untilAsserted(() ->
+                post(
+                        findElementUrl("css selector", "[type=file]") + "/value",
+                        Map.of("text", file.toString())));
     }
 
     /** Clicks {@code label} to open a dialog, fills in its fields, and submits it. */

@@ -84,7 +84,8 @@ class ClockJumpTest {
         var guest = cluster.createVm("timeless", TestVm.Disk.SHARED);
         var epoch = cluster.epoch("timeless");
         var server = cluster.serverOf("timeless");
-        try (var history = VmHistoryChecker.start(cluster.lab(), "timeless", guest, TestVm.Disk.SHARED)) {
+        try (var history =
+                VmHistoryChecker.start(cluster.lab(), "timeless", guest, TestVm.Disk.SHARED)) {
             for (var jump : List.of(Duration.ofHours(1), Duration.ofHours(-1))) {
                 cluster.lab().shiftClock(server, jump);
                 await("server clock jumps by " + jump)
@@ -137,7 +138,8 @@ class ClockJumpTest {
                     .until(() -> checkpointCount(lockstepVm) > checkpointsBefore + 20);
 
             lockstepVm.awaitReplies();
-            assertThat(List.of(lockstepVm.primary(), lockstepVm.secondary())).containsExactly(primary, secondary);
+            assertThat(List.of(lockstepVm.primary(), lockstepVm.secondary()))
+                    .containsExactly(primary, secondary);
             lab.shiftClock(primary, Duration.ZERO);
         }
         cluster.deleteVm(LockstepVmDriver.VM);

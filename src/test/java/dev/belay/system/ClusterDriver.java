@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.lab.Lab;
 import dev.belay.lab.ComponentFault;
+import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import java.time.Duration;
 import java.util.List;
@@ -35,12 +35,14 @@ record ClusterDriver(Lab lab) {
      * line of test data. The failover report must also mention that the failed node refused
      * connections.
      */
-    void assertFailedOverAfterRefusedConnections(String name, GuestClient guest, String previousServer) {
+    void assertFailedOverAfterRefusedConnections(
+            String name, GuestClient guest, String previousServer) {
         assertThat(serverOf(name)).isEqualTo(otherServer(previousServer));
         assertSingleQemu(name);
         assertThat(guest.lineCount()).isEqualTo(1);
         assertThat(stepDescriptions(lastFailoverReport(name)))
-                .anySatisfy(step -> assertThat(step).contains(previousServer + " refused", "node process"));
+                .anySatisfy(step ->
+                        assertThat(step).contains(previousServer + " refused", "node process"));
     }
 
     /**
@@ -80,7 +82,8 @@ record ClusterDriver(Lab lab) {
                                         .orElseThrow()
                                         .path("fates")
                                         .valueStream()
-                                        .filter(prediction -> prediction.path("vm").asText().equals(vm))
+                                        .filter(prediction ->
+                                                prediction.path("vm").asText().equals(vm))
                                         .findFirst()
                                         .orElseThrow(),
                         prediction -> prediction.path("outcome").asText().equals(outcome));
@@ -108,7 +111,9 @@ record ClusterDriver(Lab lab) {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var maintenance = node(server).path("maintenance");
-                    assertThat(maintenance.path("empty").asBoolean()).as("%s", maintenance).isTrue();
+                    assertThat(maintenance.path("empty").asBoolean())
+                            .as("%s", maintenance)
+                            .isTrue();
                 });
     }
 

@@ -93,7 +93,8 @@ class ComponentFailureTest {
     @Test
     void survivesFullMirrorDisk() {
         var server = cluster.serverOf(VM);
-        vm.assertUninterrupted(() -> cluster.lab().fail(cluster.otherServer(server), ComponentFault.DISK_FULL));
+        vm.assertUninterrupted(
+                () -> cluster.lab().fail(cluster.otherServer(server), ComponentFault.DISK_FULL));
         assertThat(cluster.serverOf(VM)).isEqualTo(server);
     }
 
@@ -123,7 +124,8 @@ class ComponentFailureTest {
                         .until(() ->
                                 cluster.serverOf(VM).equals(cluster.otherServer(firstFailedServer))
                                         && cluster.vm(VM).path("secondary").isNull());
-                cluster.lab().fail(cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
+                cluster.lab()
+                        .fail(cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
                 await("QEMU has exited")
                         .atMost(ClusterDriver.TIMEOUT)
                         .until(() -> cluster.lab().qemus(VM).isEmpty());

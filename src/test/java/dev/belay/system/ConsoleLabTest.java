@@ -328,11 +328,13 @@ class ConsoleLabTest {
                                 "fbf4" // Label "wait": enable interrupts and halt.
                                         + "b401cd167406" // If no key is pending, jump to "serial".
                                         + "30e4cd16eb0b" // Read the key, and jump to "write".
-                                        + "bafd03eca80174ea" // Label "serial": if no byte is pending, jump to "wait".
+                                        + "bafd03eca80174ea" // Label "serial": if no byte is
+                                        // pending, jump to "wait".
                                         + "b2f8ec" // Read the byte.
                                         + "3c6172022c20" // Label "write": convert to uppercase.
                                         + "baf803ee" // Write to the serial port.
-                                        + "b40ecd10ebd7"); // Write to the screen, and jump to "wait".
+                                        + "b40ecd10ebd7"); // Write to the screen, and jump to
+        // "wait".
         var image = new byte[1024 * 1024];
         System.arraycopy(program, 0, image, 0, program.length);
         image[510] = 0x55;

@@ -103,9 +103,11 @@ class ConsoleWorkflowsTest {
         browser.click("Storage");
         browser.awaitText("main", "root of new", "GiB free");
         browser.saveScreenshots("storage");
-        int orphanCount = browser.evaluate("document.querySelectorAll('#orphans li').length").asInt();
+        int orphanCount =
+                browser.evaluate("document.querySelectorAll('#orphans li').length").asInt();
         browser.submitAndAwaitClose("Delete");
-        browser.awaitTrue("document.querySelectorAll('#orphans li').length === " + (orphanCount - 1));
+        browser.awaitTrue(
+                "document.querySelectorAll('#orphans li').length === " + (orphanCount - 1));
     }
 
     @Test
@@ -218,7 +220,8 @@ class ConsoleWorkflowsTest {
             assertThat(RawApi.call(lab, "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
             browser.open(lab.api("alpha").resolve("/#/vm/" + name));
             browser.awaitText("h1", "is protected");
-            browser.submitAndAwaitClose("Edit", "apart", "pair", "after", name.equals("app") ? "db" : "");
+            browser.submitAndAwaitClose(
+                    "Edit", "apart", "pair", "after", name.equals("app") ? "db" : "");
         }
 
         lab.kill("bravo");

@@ -74,6 +74,7 @@ final class ContinuousClient implements AutoCloseable {
 
     /**
      * Waits for {@code count} additional replies.
+     *
      * @throws CompletionException if the connection is lost
      */
     void awaitMoreReplies(int count) {
@@ -89,6 +90,7 @@ final class ContinuousClient implements AutoCloseable {
 
     /**
      * Stops sending, and waits for the outstanding reply.
+     *
      * @return all replies
      * @throws CompletionException if the connection was lost
      */

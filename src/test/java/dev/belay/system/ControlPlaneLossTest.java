@@ -166,7 +166,9 @@ class ControlPlaneLossTest {
                                 .toArray(CompletableFuture[]::new))
                 .join();
 
-        assertThat(gracefulShutdownCount(server)).as("graceful shutdowns").isEqualTo(shutdownsBefore + 1);
+        assertThat(gracefulShutdownCount(server))
+                .as("graceful shutdowns")
+                .isEqualTo(shutdownsBefore + 1);
         cluster.lab().nodes().forEach(cluster.lab()::start);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitReachable(guest);

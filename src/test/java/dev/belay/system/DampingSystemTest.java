@@ -62,7 +62,9 @@ class DampingSystemTest {
         cluster.deleteVm("held");
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
-        assumeThat(killedAt).as("time of the server failure (may be too late on a busy machine)").isBefore(disarmedUntil);
+        assumeThat(killedAt)
+                .as("time of the server failure (may be too late on a busy machine)")
+                .isBefore(disarmedUntil);
     }
 
     @Test
@@ -73,7 +75,8 @@ class DampingSystemTest {
             cluster.lab().kill(flappingServer);
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> cluster.node(flappingServer).path("state").asText().startsWith("fenc"));
+                    .until(() ->
+                            cluster.node(flappingServer).path("state").asText().startsWith("fenc"));
             cluster.lab().start(flappingServer);
             cluster.lab().awaitReady(flappingServer, ClusterDriver.TIMEOUT);
         }
@@ -117,7 +120,8 @@ class DampingSystemTest {
             cluster.postServerAction(evacuatedServer, "/maintenance");
             cluster.awaitEvacuated(evacuatedServer);
             var repliesBefore = diskWriter.replyCount();
-            await().atMost(ClusterDriver.TIMEOUT).until(() -> diskWriter.replyCount() > repliesBefore + 50);
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() -> diskWriter.replyCount() > repliesBefore + 50);
             var replies = counterClient.finish();
             assertThat(replies.getLast())
                     .as("no lost or duplicate replies")
@@ -156,6 +160,7 @@ class DampingSystemTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(cluster.vm(vm).path("explanation").asText()).contains(expectedText));
+                        assertThat(cluster.vm(vm).path("explanation").asText())
+                                .contains(expectedText));
     }
 }

@@ -136,13 +136,15 @@ record DebianServer(Lab lab, String name, String address) {
     /** Schedules backups, and returns the first backup once it is complete. */
     JsonNode backUp(Path directory) {
         var planPath = "/api/v1/vms/" + name + "/backup/plan";
-        var planResponse = RawApi.call(lab, "PUT", planPath, "{\"to\": \"%s\"}".formatted(directory));
+        var planResponse =
+                RawApi.call(lab, "PUT", planPath, "{\"to\": \"%s\"}".formatted(directory));
         assertThat(planResponse.status()).as(planResponse.errorText()).isEqualTo(200);
         var attempt =
                 await().atMost(ClusterDriver.TIMEOUT)
                         .until(
                                 () -> RawApi.call(lab, "GET", "/api/v1/backups", "").body().path(0),
-                                backup -> backup.hasNonNull("saved") || backup.hasNonNull("failed"));
+                                backup ->
+                                        backup.hasNonNull("saved") || backup.hasNonNull("failed"));
         assertThat(attempt.hasNonNull("saved")).as("%s", attempt).isTrue();
         assertThat(RawApi.call(lab, "DELETE", planPath, "").status()).isEqualTo(200);
         return attempt.path("saved");

@@ -24,8 +24,7 @@ class DebianServerTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void keepsWritesAcrossLevelChangesFailoverAndRestore(@TempDir Path directory)
-            throws Exception {
+    void keepsWritesAcrossLevelChangesFailoverAndRestore(@TempDir Path directory) throws Exception {
         var vm = DebianServer.create(LAB.lab(), "files", "uefi");
         assertThat(
                         vm.run(
@@ -70,11 +69,7 @@ class DebianServerTest {
      */
     private void checkGuestAgent(DebianServer vm) throws Exception {
         assertThat(
-                        RawApi.call(
-                                        LAB.lab(),
-                                        "GET",
-                                        "/api/v1/vms/" + vm.name() + "/addresses",
-                                        "")
+                        RawApi.call(LAB.lab(), "GET", "/api/v1/vms/" + vm.name() + "/addresses", "")
                                 .body()
                                 .at("/0/addresses/0")
                                 .asText())
@@ -90,7 +85,8 @@ class DebianServerTest {
         var target = cluster.otherServer(cluster.serverOf(vm.name()));
         var response = vm.postAction("/move?to=" + target);
         assertThat(response.status()).as(response.errorText()).isEqualTo(202);
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.serverOf(vm.name()).equals(target));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.serverOf(vm.name()).equals(target));
         vm.awaitProtected();
     }
 }

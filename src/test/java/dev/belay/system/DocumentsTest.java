@@ -51,7 +51,10 @@ class DocumentsTest {
     @ParameterizedTest
     @MethodSource("documents")
     void allMentionedTestsExist(Path document) throws IOException {
-        var mentionedTests = LinkChecker.findMatches(TEST_REFERENCE, document).stream().map(match -> match.group(1)).toList();
+        var mentionedTests =
+                LinkChecker.findMatches(TEST_REFERENCE, document).stream()
+                        .map(match -> match.group(1))
+                        .toList();
         assertThat(testClassNames()).containsAll(mentionedTests);
     }
 

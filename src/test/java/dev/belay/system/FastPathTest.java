@@ -3,8 +3,8 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.lab.Lab;
 import dev.belay.lab.ComponentFault;
+import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -53,17 +53,21 @@ class FastPathTest {
         var mirrorServer = cluster.otherServer(server);
 
         assertThat(runVmCommand("protect fast --level system")).contains("fastPath", "exit 1");
-        assertThat(runVmCommand("backup fast --to " + backups)).contains("on server " + mirrorServer, "exit 0");
+        assertThat(runVmCommand("backup fast --to " + backups))
+                .contains("on server " + mirrorServer, "exit 0");
         try (var mirrorDisk =
                 new RandomAccessFile(
-                        lab.disksDirectory(mirrorServer).resolve("legs/fast/data.raw").toFile(), "rws")) {
+                        lab.disksDirectory(mirrorServer).resolve("legs/fast/data.raw").toFile(),
+                        "rws")) {
             mirrorDisk.seek(mirrorDisk.length() - (1 << 20));
             mirrorDisk.write(1);
         }
-        assertThat(runVmCommand("verify fast --no-repair")).contains("at least 512 bytes", "exit 1");
+        assertThat(runVmCommand("verify fast --no-repair"))
+                .contains("at least 512 bytes", "exit 1");
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> runVmCommand("show fast").contains("The disk copies of fast differ"));
-        assertThat(runVmCommand("verify fast")).contains("Repaired from the copy on " + server, "exit 0");
+        assertThat(runVmCommand("verify fast"))
+                .contains("Repaired from the copy on " + server, "exit 0");
         mirroredVm.awaitMirrored();
         assertThat(runVmCommand("verify fast")).contains("are identical", "exit 0");
 
@@ -73,7 +77,8 @@ class FastPathTest {
             cluster.awaitNewerEpoch(VM, epoch, mirroredVm.guest());
         });
         assertThat(cluster.serverOf(VM)).isEqualTo(mirrorServer);
-        assertThat(runVmCommand("backup fast --to " + backups)).contains("only from its mirror", "exit 1");
+        assertThat(runVmCommand("backup fast --to " + backups))
+                .contains("only from its mirror", "exit 1");
         assertThat(runVmCommand("verify fast")).contains("both disk copies in sync", "exit 1");
     }
 }

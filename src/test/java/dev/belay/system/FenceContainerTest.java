@@ -59,7 +59,8 @@ class FenceContainerTest {
 
     @Test
     void alteredReplyDoesNotConfirmFencing() throws IOException {
-        assertThat(run("PEER='power answer | sed -u s/on$/off/' agent status")).endsWith(FAILURE_EXIT);
+        assertThat(run("PEER='power answer | sed -u s/on$/off/' agent status"))
+                .endsWith(FAILURE_EXIT);
     }
 
     @Test
@@ -71,7 +72,9 @@ class FenceContainerTest {
 
     @Test
     void refusesEmptySecretAndOtherContainers() throws IOException {
-        assertThat(run("BELAY_POWER=other agent off")).contains("unknown server").endsWith(FAILURE_EXIT);
+        assertThat(run("BELAY_POWER=other agent off"))
+                .contains("unknown server")
+                .endsWith(FAILURE_EXIT);
         assertThat(run(": >secret; agent off")).contains("at least 16").endsWith(FAILURE_EXIT);
         assertRefused(
                 "echo off belay | BELAY_FENCE_SECRET_FILE= BELAY_TOKEN_FILE=secret power answer");

@@ -44,11 +44,17 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
         try {
             Script.run("rm", "-rf", SHARED_DIRECTORY.toString());
             Files.createDirectory(SHARED_DIRECTORY);
-            Script.run("tar", "xJf", "releases/0.3.0/backup.tar.xz", "-C", SHARED_DIRECTORY.toString());
+            Script.run(
+                    "tar",
+                    "xJf",
+                    "releases/0.3.0/backup.tar.xz",
+                    "-C",
+                    SHARED_DIRECTORY.toString());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return RECORDING.unpack(options, directory)
+        return RECORDING
+                .unpack(options, directory)
                 .withHome(LAB_HOME)
                 .withEnvironment(RecordedTime.environment(RESTART_TIME, directory));
     }
@@ -61,8 +67,9 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
     @Test
     void listsSameBackupsSnapshotsAndDisks() {
         awaitThat(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
-        awaitThat(
-                () -> assertContainsJson(get("/api/v1/vms/web/backups"), RECORDING.json("backups-web.json")));
+        awaitThat(() ->
+                assertContainsJson(
+                        get("/api/v1/vms/web/backups"), RECORDING.json("backups-web.json")));
         // The recording also lists alpha, which could read bravo's disk at the time. In this test
         // it cannot.
         var expectedBackups = RECORDING.json("backups-twin.json");

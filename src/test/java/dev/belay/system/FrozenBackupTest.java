@@ -41,7 +41,8 @@ class FrozenBackupTest {
         assertThat(responseLines).noneMatch(line -> line.contains("warning"));
         var result = new ObjectMapper().readTree(responseLines.getLast());
         assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
-        var firstBlock = readFirstBlock(Path.of(result.path("folder").asText(), "root.qcow2"), directory);
+        var firstBlock =
+                readFirstBlock(Path.of(result.path("folder").asText(), "root.qcow2"), directory);
         assertThat(firstBlock[1024 + 56] & 0xff).as("ext4 magic number").isEqualTo(0x53);
         assertThat(firstBlock[INCOMPAT_FEATURES_OFFSET] & NEEDS_RECOVERY_FLAG).isZero();
         guest.awaitServices(System.err::println);

@@ -87,8 +87,10 @@ class GettingStartedTest {
     private static void exerciseAdminPage(Browser browser) throws IOException {
         browser.click("Administration");
         assertThat(submitAndReadResult(browser, "Add server")).startsWith("belay join 10.98.0.11");
-        assertThat(submitAndReadResult(browser, "Create token", "name", "metrics")).hasSizeGreaterThan(20);
-        assertThat(submitAndReadResult(browser, "Add user", "name", "guest")).hasSizeGreaterThan(20);
+        assertThat(submitAndReadResult(browser, "Create token", "name", "metrics"))
+                .hasSizeGreaterThan(20);
+        assertThat(submitAndReadResult(browser, "Add user", "name", "guest"))
+                .hasSizeGreaterThan(20);
         browser.awaitText("main", "metrics", "invited until");
         browser.saveScreenshots("admin");
 
@@ -134,7 +136,8 @@ class GettingStartedTest {
 
         machines.run(
                 "alpha",
-                "belay vm restore --replace " + find(backups + "/web-[-\\d]+", backupOutput).group());
+                "belay vm restore --replace "
+                        + find(backups + "/web-[-\\d]+", backupOutput).group());
 
         await().atMost(ClusterDriver.TIMEOUT).until(GUEST::isReachable);
         assertThat(GUEST.bootId().orElseThrow()).isNotEqualTo(bootId);

@@ -11,6 +11,7 @@ import java.util.Optional;
 /**
  * Connects to the test guest over the client network, as the users of a VM would. The guest serves
  * its data file on port 8, and its boot ID and control commands on port 9.
+ *
  * @param timeoutMillis the connect and read timeout
  */
 record GuestClient(String address, int timeoutMillis) {

@@ -32,8 +32,10 @@ class GuestPowerTest {
                         .parseHex(
                                 "b060e670e4713c5a740e" // If a flag in CMOS is set, jump to "awake".
                                         + "b05ae671" // Set the flag.
-                                        + "ba0406b80024eff4ebfd" // Suspend to RAM (ACPI S3), and halt.
-                                        + "baf803b07eeeb00aeef4ebfd"); // Label "awake": print a tilde, and halt.
+                                        + "ba0406b80024eff4ebfd" // Suspend to RAM (ACPI S3), and
+                                        // halt.
+                                        + "baf803b07eeeb00aeef4ebfd"); // Label "awake": print a
+        // tilde, and halt.
         var image =
                 Files.write(
                         directory.resolve("sleeper.img"),
@@ -49,25 +51,33 @@ class GuestPowerTest {
         assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
 
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> RawApi.getText(LAB.lab(), "/api/v1/vms/sleeper/console").contains("~"));
+                .until(() ->
+                        RawApi.getText(LAB.lab(), "/api/v1/vms/sleeper/console").contains("~"));
         cluster.deleteVm("sleeper");
     }
 
     @Test
     void lockstepVmKeepsDataAcrossRebootAndReset() {
         var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
-        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/protect?level=system", "").status())
+        assertThat(
+                        RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/protect?level=system", "")
+                                .status())
                 .isEqualTo(202);
         for (boolean isHardReset : List.of(false, true)) {
             LAB.lab().awaitLockstep("web", ClusterDriver.TIMEOUT);
-            var previousBootId = await().atMost(ClusterDriver.TIMEOUT).until(guest::bootId, Optional::isPresent);
+            var previousBootId =
+                    await().atMost(ClusterDriver.TIMEOUT).until(guest::bootId, Optional::isPresent);
             assertThat(guest.append("kept")).isPresent();
 
-            var response = RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/reboot?kill=" + isHardReset, "");
+            var response =
+                    RawApi.call(
+                            LAB.lab(), "POST", "/api/v1/vms/web/reboot?kill=" + isHardReset, "");
 
             assertThat(response.status()).as(response.errorText()).isEqualTo(202);
             await().atMost(ClusterDriver.TIMEOUT)
-                    .until(guest::bootId, bootId -> bootId.isPresent() && !bootId.equals(previousBootId));
+                    .until(
+                            guest::bootId,
+                            bootId -> bootId.isPresent() && !bootId.equals(previousBootId));
         }
         assertThat(guest.lineCount()).isEqualTo(2);
         cluster.deleteVm("web");

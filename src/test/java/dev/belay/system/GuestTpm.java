@@ -15,7 +15,8 @@ import java.util.UUID;
 record GuestTpm(GuestClient guest, List<String> secrets) {
     private static final HexFormat HEX = HexFormat.of();
     private static final String OWNER_HANDLE = "40000001";
-    private static final String EMPTY_PASSWORD_AUTH = "00000009" + "40000009" + "0000" + "00" + "0000";
+    private static final String EMPTY_PASSWORD_AUTH =
+            "00000009" + "40000009" + "0000" + "00" + "0000";
 
     /**
      * Seals a new secret with TPM2_CreatePrimary, and makes it persistent with TPM2_EvictControl.
@@ -23,14 +24,29 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
     void seal() throws IOException {
         var secret = UUID.randomUUID().toString();
         var sensitiveData =
-                withLengthPrefix("0000" + withLengthPrefix(HEX.formatHex(secret.getBytes(StandardCharsets.US_ASCII))));
+                withLengthPrefix(
+                        "0000"
+                                + withLengthPrefix(
+                                        HEX.formatHex(secret.getBytes(StandardCharsets.US_ASCII))));
         // The object is a SHA-256 keyed hash with the attributes fixedTPM, fixedParent,
         // userWithAuth and noDA.
         var template = withLengthPrefix("0008" + "000b" + "00000452" + "0000" + "0010" + "0000");
         var objectHandle =
-                sendWithSession("00000131" + OWNER_HANDLE + EMPTY_PASSWORD_AUTH + sensitiveData + template + "0000" + "00000000")
+                sendWithSession(
+                                "00000131"
+                                        + OWNER_HANDLE
+                                        + EMPTY_PASSWORD_AUTH
+                                        + sensitiveData
+                                        + template
+                                        + "0000"
+                                        + "00000000")
                         .substring(0, 8);
-        sendWithSession("00000120" + OWNER_HANDLE + objectHandle + EMPTY_PASSWORD_AUTH + persistentHandle(secrets.size()));
+        sendWithSession(
+                "00000120"
+                        + OWNER_HANDLE
+                        + objectHandle
+                        + EMPTY_PASSWORD_AUTH
+                        + persistentHandle(secrets.size()));
         secrets.add(secret);
         send("8001", "00000165" + objectHandle);
     }
@@ -39,7 +55,11 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
         for (int k = 0; k < secrets.size(); k++) {
             assertThat(
                             new String(
-                                    HEX.parseHex(sendWithSession("0000015e" + persistentHandle(k) + EMPTY_PASSWORD_AUTH)),
+                                    HEX.parseHex(
+                                            sendWithSession(
+                                                    "0000015e"
+                                                            + persistentHandle(k)
+                                                            + EMPTY_PASSWORD_AUTH)),
                                     StandardCharsets.ISO_8859_1))
                     .contains(secrets.get(k));
         }

@@ -73,7 +73,8 @@ class HungDiskLockstepTest {
 
     private static void assertSurvivesHungDisk() throws Exception {
         try {
-            lockstepVm.assertUninterruptedWithWrites(HungDiskLockstepTest::freezeFileSystem, HEALTHY_SERVER);
+            lockstepVm.assertUninterruptedWithWrites(
+                    HungDiskLockstepTest::freezeFileSystem, HEALTHY_SERVER);
         } finally {
             disk.run("fsfreeze --unfreeze $0");
         }

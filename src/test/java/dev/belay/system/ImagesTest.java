@@ -60,7 +60,8 @@ class ImagesTest {
         awaitBooted();
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm("imaged").path("protection").asText().equals("PROTECTED"));
-        assertThat(call("DELETE", IMAGES_PATH + "/boot", "").errorText()).contains("in use by VM imaged");
+        assertThat(call("DELETE", IMAGES_PATH + "/boot", "").errorText())
+                .contains("in use by VM imaged");
 
         var server = cluster.serverOf("imaged");
         LAB.lab().kill(server);
@@ -73,11 +74,13 @@ class ImagesTest {
     private static void awaitBooted() {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> RawApi.getText(LAB.lab(), VM_PATH + "/console").contains(BOOT_MESSAGE));
+                .until(() ->
+                        RawApi.getText(LAB.lab(), VM_PATH + "/console").contains(BOOT_MESSAGE));
     }
 
     private static void addImage(String name, Path file) {
-        assertThat(call("PUT", IMAGES_PATH + "/" + name + "?from=" + file, "").status()).isEqualTo(200);
+        assertThat(call("PUT", IMAGES_PATH + "/" + name + "?from=" + file, "").status())
+                .isEqualTo(200);
     }
 
     private static RawApi.Response call(String method, String path, String json) {

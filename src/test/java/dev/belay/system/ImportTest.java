@@ -37,7 +37,10 @@ class ImportTest {
         Files.write(directory.resolve("base-flat.vmdk"), baseDisk);
         EsxiSnapshot.writeBaseDescriptor(directory, baseDisk.length);
         EsxiSnapshot.VMFS_SPARSE.write(
-                directory, "base", baseDisk.length, EsxiSnapshot.randomChanges(random, baseDisk.length, 3000));
+                directory,
+                "base",
+                baseDisk.length,
+                EsxiSnapshot.randomChanges(random, baseDisk.length, 3000));
         // The seSparse format splits a grain (block) number into two bit fields. Changing more than
         // 4096 blocks exercises both.
         var vmx =
@@ -121,7 +124,8 @@ class ImportTest {
                 assertThat(
                                 Files.isSameFile(
                                         importedDisk,
-                                        lab.disksDirectory(originalServer).resolve("legs/" + name + "/disk1.raw")))
+                                        lab.disksDirectory(originalServer)
+                                                .resolve("legs/" + name + "/disk1.raw")))
                         .as("the VM uses the imported file without copying it")
                         .isTrue();
             }
@@ -132,7 +136,8 @@ class ImportTest {
             try (var client = new ContinuousClient(vm.address(), 7)) {
                 client.awaitMoreReplies(5);
                 lab.kill(originalServer);
-                await().atMost(ClusterDriver.TIMEOUT).until(() -> !cluster.serverOf(name).equals(originalServer));
+                await().atMost(ClusterDriver.TIMEOUT)
+                        .until(() -> !cluster.serverOf(name).equals(originalServer));
                 client.awaitMoreReplies(20);
                 var replies = client.finish();
                 assertThat(replies)

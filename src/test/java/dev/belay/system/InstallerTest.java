@@ -62,6 +62,7 @@ class InstallerTest {
 
     /**
      * Waits until the screen shows a prompt and no longer changes.
+     *
      * @param ignoredHash the hash of an earlier prompt to ignore
      * @return the hash of the screenshot
      */
@@ -75,7 +76,8 @@ class InstallerTest {
                     int hash = Arrays.hashCode(pixels);
                     return lastHash.getAndSet(hash) == hash
                             && hash != ignoredHash
-                            && Arrays.stream(pixels).filter(InstallerTest::isRed).count() > MIN_HIGHLIGHT_PIXELS;
+                            && Arrays.stream(pixels).filter(InstallerTest::isRed).count()
+                                    > MIN_HIGHLIGHT_PIXELS;
                 });
         return lastHash.get();
     }

@@ -2,9 +2,9 @@ package dev.belay.system;
 
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
-import dev.belay.lab.ComponentFault;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Map;
@@ -36,6 +36,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
 
     /**
      * Creates an extension with a dedicated lab.
+     *
      * @param labName at most 12 letters, unique among the test classes
      */
     LabExtension(String labName) {
@@ -50,7 +51,11 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         this(labName, 2, 1, customizer);
     }
 
-    LabExtension(String labName, int serverCount, int witnessCount, UnaryOperator<LabOptions> customizer) {
+    LabExtension(
+            String labName,
+            int serverCount,
+            int witnessCount,
+            UnaryOperator<LabOptions> customizer) {
         this.labName = labName;
         this.serverCount = serverCount;
         this.witnessCount = witnessCount;

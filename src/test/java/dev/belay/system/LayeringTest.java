@@ -23,8 +23,9 @@ class LayeringTest {
 
     /**
      * Checks that each package depends only on packages in lower layers.
+     *
      * @param layers the layers from top to bottom. Each layer is a space-separated list of
-     * subpackages of {@code root}; "." stands for the root itself.
+     *     subpackages of {@code root}; "." stands for the root itself.
      */
     private static void assertLayers(String root, String... layers) {
         var depthByPackage = new HashMap<String, Integer>();
@@ -41,7 +42,8 @@ class LayeringTest {
                 var target = dependency.getTargetClass().getBaseComponentType();
                 var to = listedPackageOf(root, target, depthByPackage.keySet());
                 if (!to.equals(from)
-                        && depthByPackage.getOrDefault(to, layers.length) <= depthByPackage.getOrDefault(from, 0)) {
+                        && depthByPackage.getOrDefault(to, layers.length)
+                                <= depthByPackage.getOrDefault(from, 0)) {
                     violations.add(topLevelName(type) + " -> " + topLevelName(target));
                 }
             }
@@ -85,7 +87,8 @@ class LayeringTest {
                 "node",
                 "feature",
                 "cli fencing",
-                "adoption", "importer",
+                "adoption",
+                "importer",
                 "config spec",
                 "http qemu tunnel health installed",
                 "tls backup",
@@ -139,7 +142,9 @@ class LayeringTest {
                     .filter(target -> !target.endsWith("Builder"))
                     .forEach(targets::add);
         }
-        assertThat(dependencies.keySet().stream().filter(typeName -> isReachable(typeName, typeName, dependencies)))
+        assertThat(
+                        dependencies.keySet().stream()
+                                .filter(typeName -> isReachable(typeName, typeName, dependencies)))
                 .isSubsetOf(
                         "dev.belay.decision.vm.lifecycle.BorrowedDisks",
                         "dev.belay.decision.vm.lifecycle.VmMirror",
@@ -152,7 +157,8 @@ class LayeringTest {
         return type.getBaseComponentType().getName().replaceFirst("\\$.*", "");
     }
 
-    private static boolean isReachable(String to, String from, Map<String, Set<String>> dependencies) {
+    private static boolean isReachable(
+            String to, String from, Map<String, Set<String>> dependencies) {
         var visited = new HashSet<String>();
         var queue = new ArrayDeque<>(dependencies.getOrDefault(from, Set.of()));
         while (!queue.isEmpty()) {
@@ -166,15 +172,40 @@ class LayeringTest {
 
     @Test
     void qemuPackagesDependOnlyOnLowerLayers() {
-        assertLayers("dev.belay.qemu", ". uplink", "pair backup", "lockstep migration", "mirror", "replication", "replica", "guest watchdog", "runtime", "libvirt", "disk", "image network qmp", "host");
-noClasses().that().resideInAPackage("dev.belay.qemu.disk").should().dependOnClassesThat().resideInAnyPackage("..qemu.network", "..qemu.qmp").check(classes("dev.belay.qemu"));
-noClasses().that().resideInAPackage("dev.belay.qemu.uplink").should().dependOnClassesThat().haveNameMatching("dev.belay.qemu.(?!uplink|network|host).*").check(classes("dev.belay.qemu"));
-}
+        assertLayers(
+                "dev.belay.qemu",
+                ". uplink",
+                "pair backup",
+                "lockstep migration",
+                "mirror",
+                "replication",
+                "replica",
+                "guest watchdog",
+                "runtime",
+                "libvirt",
+                "disk",
+                "image network qmp",
+                "host");
+        noClasses()
+                .that()
+                .resideInAPackage("dev.belay.qemu.disk")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage("..qemu.network", "..qemu.qmp")
+                .check(classes("dev.belay.qemu"));
+        noClasses()
+                .that()
+                .resideInAPackage("dev.belay.qemu.uplink")
+                .should()
+                .dependOnClassesThat()
+                .haveNameMatching("dev.belay.qemu.(?!uplink|network|host).*")
+                .check(classes("dev.belay.qemu"));
+    }
 
-@Test
-void clusterModelAndRaftPackagesDependOnlyOnLowerLayers() {
-assertLayers("dev.belay.cluster", "liveness", "lease version", ".");
-assertLayers("dev.belay.model", "spec", ".");
-assertLayers("dev.belay.persistence.raft", ".", "voter", "store", "codec");
+    @Test
+    void clusterModelAndRaftPackagesDependOnlyOnLowerLayers() {
+        assertLayers("dev.belay.cluster", "liveness", "lease version", ".");
+        assertLayers("dev.belay.model", "spec", ".");
+        assertLayers("dev.belay.persistence.raft", ".", "voter", "store", "codec");
     }
 }

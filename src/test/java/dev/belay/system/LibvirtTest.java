@@ -25,7 +25,9 @@ class LibvirtTest {
     static final LabExtension LAB =
             new LabExtension(
                     "libvirt",
-                    options -> LibvirtServer.withLibvirt(options).withSettings("belay.calm.cool-down = 1s"));
+                    options ->
+                            LibvirtServer.withLibvirt(options)
+                                    .withSettings("belay.calm.cool-down = 1s"));
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
     private final LibvirtServer alpha = new LibvirtServer(LAB.lab(), "alpha");
@@ -45,7 +47,8 @@ class LibvirtTest {
         tpm.seal();
         assertThat(vm.guest().append("before Belay")).contains(1L);
         var originalHardware = vm.guest().shell(hardwareCommand);
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror")).contains("virsh shutdown web");
+        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+                .contains("virsh shutdown web");
         vm.shutDownInLibvirt("alpha");
 
         // Patch the header of the TPM state so that it requires a newer libtpms.
@@ -70,7 +73,8 @@ class LibvirtTest {
         vm.failDisk();
         vm.cutPower();
         tpm.assertSecretsReadable();
-        assertThat(vm.runBelayExpectingFailure("alpha", "protect --level system")).contains("belay vm import");
+        assertThat(vm.runBelayExpectingFailure("alpha", "protect --level system"))
+                .contains("belay vm import");
         assertThat(vm.runBelayExpectingFailure("alpha", "release")).contains("not stopped");
 
         var lines = vm.guest().lineCount();
@@ -120,14 +124,18 @@ class LibvirtTest {
         alpha.run("virsh domrename db other");
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        alpha.tryRun(alpha.belayCommand("doctor --config " + LAB.lab().config("alpha")))
+                        alpha.tryRun(
+                                        alpha.belayCommand(
+                                                "doctor --config " + LAB.lab().config("alpha")))
                                 .output()
                                 .contains("virsh domrename"));
         alpha.run("virsh domrename other db");
-        assertThat(vm.runBelayExpectingFailure("alpha", "change --memory 300")).contains("--from-libvirt");
+        assertThat(vm.runBelayExpectingFailure("alpha", "change --memory 300"))
+                .contains("--from-libvirt");
         alpha.run("virsh setmaxmem db 300M --config");
         vm.awaitJsonContains("was edited on alpha");
-        assertThat(vm.runBelayExpectingFailure("bravo", "change --from-libvirt")).contains("not edited on bravo");
+        assertThat(vm.runBelayExpectingFailure("bravo", "change --from-libvirt"))
+                .contains("not edited on bravo");
 
         alpha.run("kill -STOP " + cluster.nodePid("alpha"));
         var manualStart = alpha.tryRun("virsh start db");
@@ -244,7 +252,8 @@ class LibvirtTest {
             browser.awaitText("h1", "mail not found");
             assertThat(browser.drainScriptErrors()).isEmpty();
         }
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> !alpha.tryRun("virsh domstate mail").isSuccess());
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> !alpha.tryRun("virsh domstate mail").isSuccess());
     }
 
     @Test
@@ -257,9 +266,11 @@ class LibvirtTest {
         assertThat(vm.runBelayExpectingFailure("alpha", "adopt")).contains("--mirror");
         assertThat(vm.runBelayExpectingFailure("bravo", "adopt")).contains("no VM named 'odd'");
         alpha.run("virsh snapshot-create-as odd one");
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror")).contains("snapshot-delete");
+        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+                .contains("snapshot-delete");
         alpha.run("virsh snapshot-delete odd one; virsh start --paused odd; virsh managedsave odd");
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror")).contains("managedsave-remove");
+        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+                .contains("managedsave-remove");
         alpha.run("virsh managedsave-remove odd; kill -STOP $(cat /run/libvirtd.pid)");
         try {
             assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))

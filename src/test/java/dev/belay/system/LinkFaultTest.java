@@ -68,7 +68,8 @@ class LinkFaultTest {
         cluster.lab().cut(originalServer, direction);
         cluster.awaitNewerEpoch(VM, epoch, guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(originalServer));
-        assertThat(cluster.lab().serversRunning(VM)).containsExactly(cluster.otherServer(originalServer));
+        assertThat(cluster.lab().serversRunning(VM))
+                .containsExactly(cluster.otherServer(originalServer));
 
         cluster.lab().heal(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);

@@ -15,7 +15,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Checks that {@code ./belay lint} finds mistakes in new files and skips exempt files. */
 @Tag("tools")
 class LintTest {
-    private static final String CONSOLE_DIRECTORY = "cluster-node/src/main/resources/dev/belay/console";
+    private static final String CONSOLE_DIRECTORY =
+            "cluster-node/src/main/resources/dev/belay/console";
 
     @TempDir Path checkout;
 
@@ -35,7 +36,8 @@ class LintTest {
                     new.js     | export const same = 1 == 2 + 3;     | eqeqeq
                     new.js     | export const twice = (n) => 2 * n;  | TS7006
                     """)
-    void failsOnMistakeInNewFile(String file, String text, String expectedRuleId) throws IOException {
+    void failsOnMistakeInNewFile(String file, String text, String expectedRuleId)
+            throws IOException {
         Files.writeString(checkout.resolve(file), text.translateEscapes());
 
         assertThatThrownBy(this::lint).hasMessageContaining(expectedRuleId);

@@ -143,12 +143,15 @@ class LockstepQuorumLossTest {
 
     /** Returns each server's incarnation, a counter that increases when the server is fenced. */
     private static List<String> incarnations() {
-        return SERVERS.stream().map(server -> viewFromWitness(server).path("incarnation").asText()).toList();
+        return SERVERS.stream()
+                .map(server -> viewFromWitness(server).path("incarnation").asText())
+                .toList();
     }
 
     /** Returns the server's state as seen from the side that has the quorum. */
     private static JsonNode viewFromWitness(String server) {
-        return RawApi.call(LAB.lab().api(WITNESSES.getFirst()), "GET", "/api/v1/servers/" + server, "")
+        return RawApi.call(
+                        LAB.lab().api(WITNESSES.getFirst()), "GET", "/api/v1/servers/" + server, "")
                 .body();
     }
 
@@ -174,10 +177,12 @@ class LockstepQuorumLossTest {
         assertThat(replicas).hasSize(2);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .untilAsserted(() -> assertThat(replicas).allMatch(LockstepQuorumLossTest::hasRecordedLockstep));
+                .untilAsserted(() ->
+                        assertThat(replicas).allMatch(LockstepQuorumLossTest::hasRecordedLockstep));
         partition.run();
         var startNanos = System.nanoTime();
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> System.nanoTime() - startNanos > duration.toNanos());
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> System.nanoTime() - startNanos > duration.toNanos());
         lockstepVm.awaitReplies();
         lockstepVm.append();
         assertThat(lockstepVm.qemus()).isEqualTo(replicas);
@@ -197,7 +202,11 @@ class LockstepQuorumLossTest {
      */
     private static boolean hasRecordedLockstep(Lab.Qemu replica) {
         var directory =
-                LAB.lab().dataDirectory(replica.node()).resolveSibling("run").resolve("vm").resolve(LockstepVmDriver.VM);
+                LAB.lab()
+                        .dataDirectory(replica.node())
+                        .resolveSibling("run")
+                        .resolve("vm")
+                        .resolve(LockstepVmDriver.VM);
         try (var files = Files.walk(directory)) {
             return files.filter(file -> file.endsWith("pair.json"))
                     .map(LockstepQuorumLossTest::readJson)

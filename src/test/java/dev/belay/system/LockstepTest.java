@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.lab.Lab;
 import dev.belay.lab.ComponentFault;
+import dev.belay.lab.Lab;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -70,7 +70,8 @@ class LockstepTest {
         for (int round = 1; round <= 6; round++) {
             var primary = lockstepVm.primary();
             var victim = round == 2 ? cluster.otherServer(primary) : primary;
-            lockstepVm.assertUninterruptedWithWrites(() -> lockstepVm.signal(victim, "KILL"), cluster.otherServer(victim));
+            lockstepVm.assertUninterruptedWithWrites(
+                    () -> lockstepVm.signal(victim, "KILL"), cluster.otherServer(victim));
             lockstepVm.awaitLockstep();
         }
     }
@@ -84,14 +85,17 @@ class LockstepTest {
                 var divergentClient = new ContinuousClient(lockstepVm.address(), 9)) {
             for (int round = 1; round <= 3; round++) {
                 var repliesBefore = divergentClient.replyCount();
-                await().atMost(ClusterDriver.TIMEOUT).until(() -> divergentClient.replyCount() > repliesBefore + 10);
+                await().atMost(ClusterDriver.TIMEOUT)
+                        .until(() -> divergentClient.replyCount() > repliesBefore + 10);
                 var primary = lockstepVm.primary();
-                lockstepVm.assertUninterrupted(() -> lockstepVm.signal(primary, "KILL"), cluster.otherServer(primary));
+                lockstepVm.assertUninterrupted(
+                        () -> lockstepVm.signal(primary, "KILL"), cluster.otherServer(primary));
                 lockstepVm.awaitLockstep();
             }
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> lockstepVm.vmJson().path("lockstep").path("diverged").asInt() > 10);
+                    .until(() ->
+                            lockstepVm.vmJson().path("lockstep").path("diverged").asInt() > 10);
             divergentClient.finish();
             var lineNumbers = writer.finish();
             assertThat(lineNumbers)
@@ -139,7 +143,8 @@ class LockstepTest {
 
         bootIntoLockstep();
 
-        await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3)).until(lockstepVm.guest()::isReachable);
+        await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3))
+                .until(lockstepVm.guest()::isReachable);
         finishBootAndResync();
         assertThat(lockstepVm.append()).as("number of the next line").isEqualTo(lines + 1);
     }
@@ -160,9 +165,11 @@ class LockstepTest {
     @Test
     void otherReplicaContinuesWhenQemuHangs() {
         var primary = lockstepVm.primary();
-        lockstepVm.assertUninterruptedWithWrites(() -> lockstepVm.signal(cluster.otherServer(primary), "STOP"), primary);
+        lockstepVm.assertUninterruptedWithWrites(
+                () -> lockstepVm.signal(cluster.otherServer(primary), "STOP"), primary);
         lockstepVm.awaitLockstep();
-        lockstepVm.assertUninterruptedWithWrites(() -> lockstepVm.signal(primary, "STOP"), cluster.otherServer(primary));
+        lockstepVm.assertUninterruptedWithWrites(
+                () -> lockstepVm.signal(primary, "STOP"), cluster.otherServer(primary));
     }
 
     /**
@@ -174,7 +181,8 @@ class LockstepTest {
         for (var fault : List.of(ComponentFault.DISK_ERROR, ComponentFault.DISK_READ_ONLY)) {
             var primary = lockstepVm.primary();
             var secondary = lockstepVm.secondary();
-            lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().fail(secondary, fault), primary);
+            lockstepVm.assertUninterruptedWithWrites(
+                    () -> LAB.lab().fail(secondary, fault), primary);
             cluster.repair(secondary);
             lockstepVm.awaitLockstep();
         }
@@ -215,7 +223,8 @@ class LockstepTest {
         var loser = lockstepVm.qemu(primary);
         var winner = lockstepVm.qemu(secondary);
         try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
-            lockstepVm.assertUninterruptedWithWrites(() -> cluster.lab().cut(primary, Lab.Direction.BOTH), secondary);
+            lockstepVm.assertUninterruptedWithWrites(
+                    () -> cluster.lab().cut(primary, Lab.Direction.BOTH), secondary);
             // No command can reach the old primary, so its watchdog pauses it.
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
@@ -239,20 +248,26 @@ class LockstepTest {
         try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> {
-                        cluster.lab().cut(primary, cluster.otherServer(primary), Lab.Direction.BOTH);
+                        cluster.lab()
+                                .cut(primary, cluster.otherServer(primary), Lab.Direction.BOTH);
                         await().atMost(ClusterDriver.TIMEOUT)
                                 .ignoreExceptions()
-                                .until(() -> lockstepVm.vmJson().path("failovers").asInt() > failoversBefore);
+                                .until(() ->
+                                        lockstepVm.vmJson().path("failovers").asInt()
+                                                > failoversBefore);
                     },
                     "");
             var winner = lockstepVm.primary();
-            replicas.stream().filter(replica -> !replica.node().equals(winner)).forEach(LockstepVmDriver::awaitKilled);
+            replicas.stream()
+                    .filter(replica -> !replica.node().equals(winner))
+                    .forEach(LockstepVmDriver::awaitKilled);
             assertThat(lockstepVm.qemu(winner)).isIn(replicas);
             // The witness still reaches both servers, so neither is fenced, however long the outage
             // lasts.
             await().during(LINK_OUTAGE)
                     .atMost(ClusterDriver.TIMEOUT)
-                    .untilAsserted(() -> assertThat(pidsAndIncarnations()).isEqualTo(initialNodeState));
+                    .untilAsserted(
+                            () -> assertThat(pidsAndIncarnations()).isEqualTo(initialNodeState));
             assertThat(filterMonitor.sampleCount()).isPositive();
             filterMonitor.check();
         }
@@ -290,7 +305,8 @@ class LockstepTest {
                                 .doesNotContain(UNCOMPARED_TRAFFIC_RULE));
         postVmAction("/protect?level=system");
         lockstepVm.awaitLockstep();
-        lockstepVm.assertUninterruptedWithWrites(lockstepVm::switchOver, cluster.otherServer(primary));
+        lockstepVm.assertUninterruptedWithWrites(
+                lockstepVm::switchOver, cluster.otherServer(primary));
     }
 
     /** Opens the secondary's packet filter manually, to simulate both replicas continuing alone. */
@@ -300,7 +316,9 @@ class LockstepTest {
         var table = nft(secondary, "list tables netdev").strip().split(" ")[2];
         var tap =
                 await().atMost(ClusterDriver.TIMEOUT)
-                        .until(() -> LAB.lab().openTaps(lockstepVm.primary()), taps -> !taps.isEmpty())
+                        .until(
+                                () -> LAB.lab().openTaps(lockstepVm.primary()),
+                                taps -> !taps.isEmpty())
                         .getFirst();
         try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             await().atMost(ClusterDriver.TIMEOUT).until(() -> filterMonitor.sampleCount() > 0);
@@ -342,7 +360,9 @@ class LockstepTest {
     @Test
     void connectionSurvivesEvacuationOfPrimaryServer() {
         var evacuatedServer = lockstepVm.primary();
-        lockstepVm.assertUninterruptedWithWrites(() -> cluster.postServerAction(evacuatedServer, "/maintenance"), cluster.otherServer(evacuatedServer));
+        lockstepVm.assertUninterruptedWithWrites(
+                () -> cluster.postServerAction(evacuatedServer, "/maintenance"),
+                cluster.otherServer(evacuatedServer));
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
@@ -370,7 +390,8 @@ class LockstepTest {
                 cluster.otherServer(evacuatedServer));
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.node(evacuatedServer).path("state").asText().equals("maintenance"));
+                .until(() ->
+                        cluster.node(evacuatedServer).path("state").asText().equals("maintenance"));
 
         lockstepVm.assertUninterruptedWithWrites(
                 () -> {

@@ -107,8 +107,9 @@ final class LockstepVmDriver implements AutoCloseable {
 
     /**
      * Asserts that no reply and no acknowledged write is lost during the disruption.
+     *
      * @param expectedServer the server that must run the VM afterward, or an empty string for any
-     * server
+     *     server
      */
     void assertUninterruptedWithWrites(Runnable disruption, String expectedServer) {
         long lastLine = append();
@@ -127,7 +128,8 @@ final class LockstepVmDriver implements AutoCloseable {
                     var vm = vmJson();
                     assertThat(vm.path("state").asText()).isIn("Running", "Raising", "Lockstep");
                     assertThat(vm.path("primary").asText())
-                            .matches(primary -> expectedServer.isEmpty() || primary.equals(expectedServer));
+                            .matches(primary ->
+                                    expectedServer.isEmpty() || primary.equals(expectedServer));
                     assertThat(client.stats().replies()).isGreaterThan(initialStats.replies() + 20);
                 });
         assertNoClientErrors();
@@ -149,7 +151,9 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     private static void assertNoClientErrors(SteadyClient.Stats stats) {
-        assertThat(stats).as("client statistics of %s", VM).matches(SteadyClient.Stats::isErrorFree);
+        assertThat(stats)
+                .as("client statistics of %s", VM)
+                .matches(SteadyClient.Stats::isErrorFree);
     }
 
     void reconnect() {

@@ -18,7 +18,9 @@ class MavenSetupTest {
 
     private String buildWith(String downloadScript) throws IOException {
         Script.installFake(
-                bin, "mvn", "#!/bin/sh\n[ \"$1\" != verify ] || exec echo built\n" + downloadScript);
+                bin,
+                "mvn",
+                "#!/bin/sh\n[ \"$1\" != verify ] || exec echo built\n" + downloadScript);
         return Script.run(
                 "env",
                 "PATH=" + bin + ":" + System.getenv("PATH"),

@@ -50,7 +50,8 @@ class MirrorTest {
     void survivesMirrorLossAndFailsOverToResyncedMirror() {
         var mirrorServer = cluster.otherServer(cluster.serverOf(VM));
         mirroredVm.assertUninterrupted(() -> cluster.lab().kill(mirrorServer));
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.vm(VM).path("secondary").isNull());
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.vm(VM).path("secondary").isNull());
         cluster.lab().start(mirrorServer);
         mirroredVm.awaitMirrored();
         mirroredVm.assertFailsOver(() -> cluster.lab().kill(cluster.serverOf(VM)));
@@ -84,7 +85,8 @@ class MirrorTest {
         var server = cluster.serverOf(VM);
         mirroredVm.assertUninterrupted(() -> {
             cluster.lab().cut(server, cluster.otherServer(server), Lab.Direction.BOTH);
-            await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.vm(VM).path("secondary").isNull());
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() -> cluster.vm(VM).path("secondary").isNull());
         });
         assertThat(cluster.serverOf(VM)).isEqualTo(server);
     }

@@ -64,7 +64,8 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
             acknowledgedLines = writer.replyCount();
         }
         // The last line may have been written but not acknowledged.
-        assertThat(guest.lineCount()).isBetween(initialLines + acknowledgedLines, initialLines + acknowledgedLines + 1);
+        assertThat(guest.lineCount())
+                .isBetween(initialLines + acknowledgedLines, initialLines + acknowledgedLines + 1);
     }
 
     /** Asserts that the disruption neither breaks a client's connection nor reboots the guest. */
@@ -75,7 +76,10 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
             disruption.run();
             var acknowledgedLines = writer.replyCount();
             writer.awaitMoreReplies(50);
-            assertThat(guest.lineCount()).isBetween(initialLines + acknowledgedLines, initialLines + writer.finish().size());
+            assertThat(guest.lineCount())
+                    .isBetween(
+                            initialLines + acknowledgedLines,
+                            initialLines + writer.finish().size());
         }
         assertThat(guest.bootId()).isEqualTo(bootId);
         cluster.awaitSingleQemu(name);
@@ -91,7 +95,8 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
     void postAction(String actionPath) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        RawApi.call(cluster.lab(), "POST", "/api/v1/vms/" + name + actionPath, "").status()
+                        RawApi.call(cluster.lab(), "POST", "/api/v1/vms/" + name + actionPath, "")
+                                        .status()
                                 < 300);
     }
 }

@@ -65,7 +65,8 @@ class MissingQemuTest {
      */
     @Test
     void skipsLockstepWithExplanationWhenQemuSelfTestFails() throws IOException {
-        var rejectIncoming = "case \" $* \" in *' -incoming '*) echo incoming migration failed >&2; exit 1 ;; esac";
+        var rejectIncoming =
+                "case \" $* \" in *' -incoming '*) echo incoming migration failed >&2; exit 1 ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
             try (var _ = overrideQemu("bravo", writeQemuWrapper("no-incoming", rejectIncoming))) {
                 var vm =
@@ -119,7 +120,8 @@ class MissingQemuTest {
 
                 cluster.postServerAction(evacuatedServer, "/maintenance?restartVms=true");
                 cluster.awaitNewerEpoch("stays", epoch, guest);
-                assertThat(cluster.serverOf("stays")).isEqualTo(cluster.otherServer(evacuatedServer));
+                assertThat(cluster.serverOf("stays"))
+                        .isEqualTo(cluster.otherServer(evacuatedServer));
                 assertThat(guest.lineCount()).isEqualTo(1);
                 cluster.assertSingleQemu("stays");
                 await().atMost(ClusterDriver.TIMEOUT)

@@ -86,18 +86,28 @@ class NodeIdentityTest {
         var server = cluster.serverOf("web");
         var epoch = cluster.epoch("web");
 
-        assertThat(startDuplicateExpectingFailure(server, server, Files.readString(cluster.lab().config(server))))
+        assertThat(
+                        startDuplicateExpectingFailure(
+                                server, server, Files.readString(cluster.lab().config(server))))
                 .as("with the same directory")
                 .contains("Data directory", "in use by another process");
-        assertThat(startDuplicateExpectingFailure(server, server, configWithSeparateDirectories(server)))
+        assertThat(
+                        startDuplicateExpectingFailure(
+                                server, server, configWithSeparateDirectories(server)))
                 .as("on the same machine, with a separate directory")
                 .contains("Address already in use");
-        assertThat(startDuplicateExpectingFailure(server, cluster.otherServer(server), configWithSeparateDirectories(server)))
+        assertThat(
+                        startDuplicateExpectingFailure(
+                                server,
+                                cluster.otherServer(server),
+                                configWithSeparateDirectories(server)))
                 .as("on another machine")
                 .contains("Cannot assign requested address");
 
         assertThat(cluster.serverOf("web")).isEqualTo(server);
-        assertThat(cluster.epoch("web")).as("epoch of the VM, which must not restart").isEqualTo(epoch);
+        assertThat(cluster.epoch("web"))
+                .as("epoch of the VM, which must not restart")
+                .isEqualTo(epoch);
         cluster.assertSingleQemu("web");
         cluster.deleteVm("web");
     }
@@ -107,7 +117,12 @@ class NodeIdentityTest {
         var initialQemus = startVm("alone");
         var server = cluster.otherServer(cluster.serverOf("alone"));
         try (var alternateAddress = new AlternateAddress(cluster.lab(), server, "witness")) {
-            assertThat(startDuplicateExpectingFailure(server, "witness", alternateAddress.applyTo(configWithSeparateDirectories(server))))
+            assertThat(
+                            startDuplicateExpectingFailure(
+                                    server,
+                                    "witness",
+                                    alternateAddress.applyTo(
+                                            configWithSeparateDirectories(server))))
                     .as("as a voter")
                     .contains("voter " + server + " is missing", "unique name");
             var readmitPath = "/api/v1/servers/" + server + "/readmit";
@@ -151,7 +166,8 @@ class NodeIdentityTest {
         lab.awaitReady(server, ClusterDriver.TIMEOUT);
         await("server votes again")
                 .atMost(ClusterDriver.TIMEOUT)
-                .until(() -> Files.notExists(lab.dataDirectory(server).resolve("journal/begins-anew")));
+                .until(() ->
+                        Files.notExists(lab.dataDirectory(server).resolve("journal/begins-anew")));
         awaitVmsVisible(server, "kept", "meanwhile");
         assertUndisturbed("kept", initialQemus);
         List.of("kept", "meanwhile").forEach(cluster::deleteVm);
@@ -350,7 +366,8 @@ class NodeIdentityTest {
      * Returns the configuration for a non-voting node that reuses the server's name. The
      * configuration lists the real server as "charlie".
      */
-    private String nonVoterConfig(AlternateAddress alternateAddress, String server) throws IOException {
+    private String nonVoterConfig(AlternateAddress alternateAddress, String server)
+            throws IOException {
         var config = configWithSeparateDirectories(server);
         var originalEntry =
                 config.lines()
@@ -358,7 +375,8 @@ class NodeIdentityTest {
                         .findFirst()
                         .orElseThrow();
         var duplicateEntry = alternateAddress.applyTo(originalEntry);
-        return alternateAddress.applyTo(config)
+        return alternateAddress
+                .applyTo(config)
                 .replace(
                         duplicateEntry,
                         duplicateEntry.replace("voter = true", "voter = false")
@@ -368,7 +386,9 @@ class NodeIdentityTest {
 
     private String configWithSeparateDirectories(String server) throws IOException {
         return Files.readString(cluster.lab().config(server))
-                .replace(cluster.lab().dataDirectory(server).toString(), directory.resolve("data").toString())
+                .replace(
+                        cluster.lab().dataDirectory(server).toString(),
+                        directory.resolve("data").toString())
                 .replace(
                         cluster.lab().dataDirectory(server).resolveSibling("run").toString(),
                         directory.resolve("run").toString());

@@ -41,7 +41,9 @@ class OldestLibvirtTest {
         alpha.run("mkdir " + backups);
         vm.runBelay("alpha", "backup --to " + backups);
         assertThat(
-                        alpha.tryRun(alpha.belayCommand("vm restore --replace " + backups + "/web-*"))
+                        alpha.tryRun(
+                                        alpha.belayCommand(
+                                                "vm restore --replace " + backups + "/web-*"))
                                 .output())
                 .contains("would remove it from libvirt");
         vm.interfereViaLibvirt();

@@ -29,7 +29,9 @@ class OverlappingOperationsTest {
     static final LabExtension LAB =
             new LabExtension(
                     "overlap",
-                    options -> options.withEnvironment(Map.of("BELAY_QEMU_IMG", installBlockingQemuImg())));
+                    options ->
+                            options.withEnvironment(
+                                    Map.of("BELAY_QEMU_IMG", installBlockingQemuImg())));
 
     private final Lab lab = LAB.lab();
     private final ClusterDriver cluster = new ClusterDriver(lab);

@@ -45,7 +45,9 @@ final class PacketFilterMonitor implements AutoCloseable {
         }
         // The queries are not an atomic snapshot, so a second pass confirms a violation.
         var forwardingServers = serversRunningVm.stream().filter(this::isForwarding).toList();
-        var isViolation = forwardingServers.size() > 1 && forwardingServers.stream().allMatch(this::isForwarding);
+        var isViolation =
+                forwardingServers.size() > 1
+                        && forwardingServers.stream().allMatch(this::isForwarding);
         synchronized (this) {
             sampleCount++;
             if (isViolation) {
@@ -65,7 +67,9 @@ final class PacketFilterMonitor implements AutoCloseable {
 
     synchronized void check() {
         assertThat(thread.isAlive()).as("monitor thread is alive").isTrue();
-        assertThat(violations).as("servers that forwarded the packets of %s at the same time", vm).isEmpty();
+        assertThat(violations)
+                .as("servers that forwarded the packets of %s at the same time", vm)
+                .isEmpty();
     }
 
     @Override

@@ -68,7 +68,8 @@ class ProcessLossTest {
         for (var node : cluster.lab().status().nodes()) {
             try (var maps =
                     Files.lines(Path.of("/proc/" + cluster.nodePid(node.name()) + "/maps"))) {
-                assertThat(maps).noneMatch(mapping -> mapping.matches("\\S+ .w.s .* /(?!dev/|memfd:).*"));
+                assertThat(maps)
+                        .noneMatch(mapping -> mapping.matches("\\S+ .w.s .* /(?!dev/|memfd:).*"));
             }
         }
     }
@@ -88,7 +89,8 @@ class ProcessLossTest {
         var server = cluster.serverOf("sturdy");
         var epoch = cluster.epoch("sturdy");
         var initialQemus = cluster.lab().qemus("sturdy");
-        try (var history = VmHistoryChecker.start(cluster.lab(), "sturdy", guest, TestVm.Disk.SHARED)) {
+        try (var history =
+                VmHistoryChecker.start(cluster.lab(), "sturdy", guest, TestVm.Disk.SHARED)) {
             for (int crash = 1; crash <= 3; crash++) {
                 cluster.lab().crash(server);
                 cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
@@ -113,7 +115,8 @@ class ProcessLossTest {
             var primary = lockstepVm.primary();
             assertThat(cluster.lab().openTaps(primary)).isNotEmpty();
 
-            lockstepVm.assertUninterruptedWithWrites(() -> cluster.lab().crashWithoutRestart(primary), lockstepVm.secondary());
+            lockstepVm.assertUninterruptedWithWrites(
+                    () -> cluster.lab().crashWithoutRestart(primary), lockstepVm.secondary());
 
             assertThat(cluster.lab().openTaps(primary)).isEmpty();
             cluster.lab().start(primary);
@@ -156,7 +159,8 @@ class ProcessLossTest {
 
         assertThat(cluster.serverOf("killed")).isEqualTo(server);
         assertThat(guest.lineCount()).isEqualTo(1);
-        assertThat(cluster.lastFailoverReport("killed").path("cause").asText()).contains("QEMU exited");
+        assertThat(cluster.lastFailoverReport("killed").path("cause").asText())
+                .contains("QEMU exited");
         cluster.assertSingleQemu("killed");
         cluster.deleteVm("killed");
     }
@@ -171,7 +175,8 @@ class ProcessLossTest {
         cluster.awaitNewerEpoch("panics", epoch, guest);
 
         assertThat(guest.bootId()).isNotEqualTo(bootId);
-        assertThat(cluster.lastFailoverReport("panics").path("cause").asText()).contains("kernel panic");
+        assertThat(cluster.lastFailoverReport("panics").path("cause").asText())
+                .contains("kernel panic");
         cluster.deleteVm("panics");
     }
 

@@ -29,7 +29,13 @@ class PruneJarsTest {
 
     @Test
     void deletesOutdatedJarsAndAotCache() throws IOException {
-        assertThat(pruneAndListRemainingJars(List.of("belay-1.jar", "log-core-1.jar", "log-core-2.jar", "core-2.jar")))
+        assertThat(
+                        pruneAndListRemainingJars(
+                                List.of(
+                                        "belay-1.jar",
+                                        "log-core-1.jar",
+                                        "log-core-2.jar",
+                                        "core-2.jar")))
                 .containsExactly("log-core-2.jar");
         assertThat(target.resolve("belay.aot")).doesNotExist();
     }

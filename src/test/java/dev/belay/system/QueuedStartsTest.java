@@ -79,7 +79,9 @@ class QueuedStartsTest {
         assertThat(queuePositions).as("reported queue positions").contains(1, 2);
         var startOrder =
                 priorities.stream()
-                        .sorted(Comparator.comparing(priority -> qemuStartTicks(vmName(priority), survivor)))
+                        .sorted(
+                                Comparator.comparing(
+                                        priority -> qemuStartTicks(vmName(priority), survivor)))
                         .toList();
         // The first two VMs may start out of order, because the other start commands may not have
         // arrived yet.

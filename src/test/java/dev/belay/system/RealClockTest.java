@@ -78,7 +78,9 @@ class RealClockTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(explanation(cluster)).contains("lockstep").doesNotContain(DRIFT_WARNING));
+                        assertThat(explanation(cluster))
+                                .contains("lockstep")
+                                .doesNotContain(DRIFT_WARNING));
     }
 
     private static String explanation(ClusterDriver cluster) {

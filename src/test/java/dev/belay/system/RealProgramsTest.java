@@ -64,14 +64,15 @@ class RealProgramsTest {
      * Asserts that the other server takes over, and that every client receives replies on its
      * existing connection.
      */
-    private static void cutPowerAndVerify(String server, ClusterDriver cluster, PersistentClients clients) {
+    private static void cutPowerAndVerify(
+            String server, ClusterDriver cluster, PersistentClients clients) {
         clients.awaitReplies();
         LAB.lab().kill(server);
         clients.awaitReplies();
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .untilAsserted(
-                        () -> assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(server)));
+                .untilAsserted(() ->
+                        assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(server)));
         assertThat(clients.webStatistics()).matches(PersistentClients.Statistics::hasNoErrors);
         assertThat(clients.databaseStatistics()).matches(PersistentClients.Statistics::hasNoErrors);
     }

@@ -28,7 +28,8 @@ final class RecordedTime {
                         .order(ByteOrder.nativeOrder())
                         .putLong(Duration.between(Instant.now(), time).toNanos());
         try {
-            Script.run("gcc", "-shared", "-fPIC", "-O2", "-o", library, CLOCK_LIBRARY_SOURCE, "-ldl");
+            Script.run(
+                    "gcc", "-shared", "-fPIC", "-O2", "-o", library, CLOCK_LIBRARY_SOURCE, "-ldl");
             var offsetFile = Files.write(directory.resolve("clock"), offsetBytes.array());
             return Map.of("LD_PRELOAD", library, "BELAY_LAB_CLOCK", offsetFile.toString());
         } catch (IOException e) {

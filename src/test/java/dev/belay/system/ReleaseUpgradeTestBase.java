@@ -156,6 +156,7 @@ abstract class ReleaseUpgradeTestBase {
 
         /**
          * Returns the recorded line count and SHA-256 of a guest's data file.
+         *
          * @param name a VM name, or {@code <vm>/<snapshot>}
          */
         String checksum(String name) throws IOException {
@@ -168,7 +169,8 @@ abstract class ReleaseUpgradeTestBase {
 
         /** Maps each VM name to the recorded line count and SHA-256 of its guest's data file. */
         Map<String, String> diskChecksums() throws IOException {
-            var vmNames = jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
+            var vmNames =
+                    jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
             return Files.readAllLines(directory.resolve("disks.txt")).stream()
                     .map(line -> line.split(" ", 2))
                     .filter(fields -> vmNames.contains(fields[0]))
@@ -229,10 +231,18 @@ abstract class ReleaseUpgradeTestBase {
     @Test
     void preservesVmsAndServers() {
         for (var expected : recording.jsonLines("vms.jsonl")) {
-            awaitThat(() -> assertUnchangedExcept(expected, cluster.vm(expected.path("name").asText()), VOLATILE_VM_FIELDS));
+            awaitThat(() ->
+                    assertUnchangedExcept(
+                            expected,
+                            cluster.vm(expected.path("name").asText()),
+                            VOLATILE_VM_FIELDS));
         }
         for (var expected : recording.json("servers.json")) {
-            awaitThat(() -> assertUnchangedExcept(expected, cluster.node(expected.path("name").asText()), VOLATILE_SERVER_FIELDS));
+            awaitThat(() ->
+                    assertUnchangedExcept(
+                            expected,
+                            cluster.node(expected.path("name").asText()),
+                            VOLATILE_SERVER_FIELDS));
         }
     }
 
@@ -252,7 +262,8 @@ abstract class ReleaseUpgradeTestBase {
         awaitThat(() -> {
             var actual = cluster.vm(LOCKSTEP_VM);
             assertThat(actual.path("state").asText()).isEqualTo("Lockstep");
-            assertThat(actual.path("epoch").asLong()).isGreaterThan(recordedVm.path("epoch").asLong());
+            assertThat(actual.path("epoch").asLong())
+                    .isGreaterThan(recordedVm.path("epoch").asLong());
         });
         cluster.lab().post("/api/v1/vms/" + LOCKSTEP_VM + "/protect?level=restart");
 
@@ -273,7 +284,9 @@ abstract class ReleaseUpgradeTestBase {
     void awaitChecksum(String vm, String expectedChecksum) {
         awaitThat(() -> {
             var address = cluster.vm(vm).path("address").asText();
-            assertThat(onGuestNetwork(() -> requestChecksum(address))).as(vm).contains(expectedChecksum);
+            assertThat(onGuestNetwork(() -> requestChecksum(address)))
+                    .as(vm)
+                    .contains(expectedChecksum);
         });
     }
 
@@ -298,10 +311,12 @@ abstract class ReleaseUpgradeTestBase {
                 .toList();
     }
 
-    private static void assertUnchangedExcept(JsonNode expected, JsonNode actual, List<String> ignoredFields) {
+    private static void assertUnchangedExcept(
+            JsonNode expected, JsonNode actual, List<String> ignoredFields) {
         expected.properties().stream()
                 .filter(field -> !ignoredFields.contains(field.getKey()))
-                .forEach(field -> assertContainsJson(actual.path(field.getKey()), field.getValue()));
+                .forEach(
+                        field -> assertContainsJson(actual.path(field.getKey()), field.getValue()));
     }
 
     /**
@@ -311,7 +326,8 @@ abstract class ReleaseUpgradeTestBase {
     static void assertContainsJson(JsonNode actual, JsonNode expected) {
         if (expected.isObject()) {
             expected.properties()
-                    .forEach(field -> assertContainsJson(actual.path(field.getKey()), field.getValue()));
+                    .forEach(field ->
+                            assertContainsJson(actual.path(field.getKey()), field.getValue()));
         } else if (expected.isArray()) {
             assertThat(actual).as("%s", expected).hasSameSizeAs(expected);
             for (int k = 0; k < expected.size(); k++) {

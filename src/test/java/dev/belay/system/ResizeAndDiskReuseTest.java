@@ -25,7 +25,9 @@ class ResizeAndDiskReuseTest {
 
     private JsonNode call(String method, String path, String body) {
         var response = RawApi.call(cluster.lab(), method, path, body);
-        assertThat(response.status()).as("%s %s: %s", method, path, response.body()).isLessThan(300);
+        assertThat(response.status())
+                .as("%s %s: %s", method, path, response.body())
+                .isLessThan(300);
         return response.body();
     }
 

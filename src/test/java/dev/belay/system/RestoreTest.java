@@ -74,7 +74,9 @@ class RestoreTest {
         } finally {
             runOnServers("umount --lazy " + target);
         }
-        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + target, "").errorText())
+        assertThat(
+                        RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + target, "")
+                                .errorText())
                 .contains("Mount the backup storage", "--accept-mount");
         assertThat(target).isEmptyDirectory();
 
@@ -127,8 +129,7 @@ class RestoreTest {
         }
     }
 
-    private static void assertUnreadableLegacyBackupIsRejected(Path backup)
-            throws IOException {
+    private static void assertUnreadableLegacyBackupIsRejected(Path backup) throws IOException {
         var legacyBackup = Files.createDirectory(backup.resolveSibling("old"));
         Files.copy(backup.resolve("vm.json"), legacyBackup.resolve("vm.json"));
         var image = Files.readAllBytes(backup.resolve("data.qcow2"));

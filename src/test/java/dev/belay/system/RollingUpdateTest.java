@@ -26,7 +26,8 @@ import org.junit.jupiter.api.io.TempDir;
 class RollingUpdateTest {
     private static final Path RELEASED_LIB = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
     private static final Path LAUNCHER = Path.of("resources/either.sh").toAbsolutePath();
-    private static final Path CURRENT_LIB = Path.of("../../target/lib").toAbsolutePath().normalize();
+    private static final Path CURRENT_LIB =
+            Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
 
     @RegisterExtension
@@ -55,7 +56,8 @@ class RollingUpdateTest {
 
     @Test
     void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backups) throws IOException {
-        cluster.finishUpdate(); // Advances to the newest cluster version that the last release supports.
+        cluster.finishUpdate(); // Advances to the newest cluster version that the last release
+        // supports.
         var guest = cluster.createVmWithOneLine("web");
         var firstServer = cluster.serverOf("web");
         var secondServer = cluster.otherServer(firstServer);
@@ -76,7 +78,8 @@ class RollingUpdateTest {
         for (var node : LAB.lab().nodes()) {
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .untilAsserted(() -> assertThat(vmStates(node)).containsOnlyKeys("late", "web"));
+                    .untilAsserted(
+                            () -> assertThat(vmStates(node)).containsOnlyKeys("late", "web"));
         }
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
@@ -89,7 +92,8 @@ class RollingUpdateTest {
         failOver("web", guest);
 
         updateNode(secondServer);
-        assertThat(call(secondServer, "POST", "/api/v1/cluster/version/finish").status()).isEqualTo(200);
+        assertThat(call(secondServer, "POST", "/api/v1/cluster/version/finish").status())
+                .isEqualTo(200);
         for (var node : LAB.lab().nodes()) {
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
@@ -100,7 +104,10 @@ class RollingUpdateTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var response =
-                            call(firstServer, "POST", "/api/v1/vms/web/move?to=" + cluster.otherServer(sourceServer));
+                            call(
+                                    firstServer,
+                                    "POST",
+                                    "/api/v1/vms/web/move?to=" + cluster.otherServer(sourceServer));
                     assertThat(response.status()).as(response.errorText()).isEqualTo(202);
                 });
         await().atMost(ClusterDriver.TIMEOUT)
@@ -195,7 +202,8 @@ class RollingUpdateTest {
                 .valueStream()
                 .collect(
                         Collectors.toMap(
-                                node -> node.path("name").asText(), RollingUpdateTest::describeRelease));
+                                node -> node.path("name").asText(),
+                                RollingUpdateTest::describeRelease));
     }
 
     private static String describeRelease(JsonNode node) {

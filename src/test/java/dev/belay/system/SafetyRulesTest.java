@@ -29,7 +29,8 @@ class SafetyRulesTest {
     /** Matches a citation of one or more rules: {@code safety.md N, N and N}. */
     private static final Pattern CITATION =
             Pattern.compile(
-                    "(?i)\\bsafety(?:\\.md)?%1$s(\\d+(?:(?:,|%1$sand)%1$s\\d+)*)".formatted(SEPARATOR));
+                    "(?i)\\bsafety(?:\\.md)?%1$s(\\d+(?:(?:,|%1$sand)%1$s\\d+)*)"
+                            .formatted(SEPARATOR));
 
     private static final Pattern NUMBER = Pattern.compile("\\d+");
 
@@ -67,7 +68,8 @@ class SafetyRulesTest {
         var sources = new ArrayList<Path>();
         for (var directory : sourceDirectories()) {
             try (var files = Files.walk(directory)) {
-                files.filter(file -> file.toString().matches(".*\\.(java|c)")).forEach(sources::add);
+                files.filter(file -> file.toString().matches(".*\\.(java|c)"))
+                        .forEach(sources::add);
             }
         }
         return sources;
@@ -80,7 +82,9 @@ class SafetyRulesTest {
         for (var source : sources()) {
             var citedRules = citedRules(Files.readString(source));
             citations += citedRules.size();
-            assertThat(rules).as("existing rules, which must include those cited by %s", source).containsAll(citedRules);
+            assertThat(rules)
+                    .as("existing rules, which must include those cited by %s", source)
+                    .containsAll(citedRules);
         }
         assertThat(citations).isPositive();
     }

@@ -46,8 +46,7 @@ class ScreenTest {
     }
 
     @Test
-    void keyPressChangesScreenViaAnyNodeAndAfterFailover(@TempDir Path directory)
-            throws Exception {
+    void keyPressChangesScreenViaAnyNodeAndAfterFailover(@TempDir Path directory) throws Exception {
         var response =
                 RawApi.call(
                         LAB.lab(),

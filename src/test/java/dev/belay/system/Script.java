@@ -52,6 +52,7 @@ final class Script {
 
     /**
      * Runs a command, echoes its output, and asserts that it succeeds.
+     *
      * @return the combined standard output and standard error
      */
     static String run(String... command) throws IOException {

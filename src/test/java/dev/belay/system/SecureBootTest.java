@@ -18,7 +18,8 @@ import org.junit.jupiter.api.io.TempDir;
 class SecureBootTest {
     private static final String VM = "secure";
     private static final String EFIVARS = "/sys/firmware/efi/efivars/";
-    private static final String TEST_VARIABLE = EFIVARS + "Belay-be1a9000-0000-4000-8000-000000000001";
+    private static final String TEST_VARIABLE =
+            EFIVARS + "Belay-be1a9000-0000-4000-8000-000000000001";
 
     /**
      * Defines the shell function {@code note}, which writes the test variable. The first four bytes
@@ -78,7 +79,8 @@ class SecureBootTest {
         LAB.lab().kill(target);
 
         var restoredVm =
-                DebianServer.restore(LAB.lab(), "restored", Path.of(backup.path("folder").asText()));
+                DebianServer.restore(
+                        LAB.lab(), "restored", Path.of(backup.path("folder").asText()));
         assertThat(readVariable(restoredVm)).isEqualTo("before-the-backup");
         assertSecureBootEnabled(restoredVm);
         vm.awaitBoot();

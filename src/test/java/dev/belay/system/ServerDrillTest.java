@@ -43,7 +43,11 @@ class ServerDrillTest {
     }
 
     private GuestClient createOnAlpha(String name, String level, TestVm.Disk disk) {
-        var vm = TestVm.of(name).withLevel(level).withDisk(disk).withBootTimeout(ClusterDriver.TIMEOUT);
+        var vm =
+                TestVm.of(name)
+                        .withLevel(level)
+                        .withDisk(disk)
+                        .withBootTimeout(ClusterDriver.TIMEOUT);
         var guest = new GuestClient(cluster.lab().createVm(vm).address());
         assertThat(cluster.serverOf(name)).isEqualTo("alpha");
         return guest;
@@ -100,7 +104,8 @@ class ServerDrillTest {
         var scheduledTime = Instant.now().plusSeconds(70).truncatedTo(ChronoUnit.MINUTES);
         var plan = "{\"at\": \"%s\"}".formatted(scheduledTime.atZone(ZoneOffset.UTC).toLocalTime());
         try {
-            assertThat(RawApi.call(witnessApi(), "POST", "/api/v1/drills", plan).status()).isEqualTo(200);
+            assertThat(RawApi.call(witnessApi(), "POST", "/api/v1/drills", plan).status())
+                    .isEqualTo(200);
 
             var finishedDrills =
                     await().atMost(ClusterDriver.TIMEOUT)
@@ -118,7 +123,8 @@ class ServerDrillTest {
                                                                     && !Instant.parse(
                                                                                     drill.path("at")
                                                                                             .asText())
-                                                                            .isBefore(scheduledTime))
+                                                                            .isBefore(
+                                                                                    scheduledTime))
                                                     .toList(),
                                     drills -> !drills.isEmpty());
 

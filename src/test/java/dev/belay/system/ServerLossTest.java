@@ -46,7 +46,8 @@ class ServerLossTest {
                 .anyMatch(step -> step.startsWith("no heartbeats from " + originalServer))
                 .anyMatch(step -> step.startsWith("fencing " + originalServer))
                 .anyMatch(step -> step.contains("lease expired during"))
-                .anyMatch(step -> step.contains("running on " + cluster.otherServer(originalServer)));
+                .anyMatch(
+                        step -> step.contains("running on " + cluster.otherServer(originalServer)));
         assertThat(
                         report.path("steps")
                                 .valueStream()
@@ -103,7 +104,8 @@ class ServerLossTest {
         var guest = cluster.createVm("pausable", TestVm.Disk.EPHEMERAL);
         var originalServer = cluster.serverOf("pausable");
         var epoch = cluster.epoch("pausable");
-        try (var history = VmHistoryChecker.start(cluster.lab(), "pausable", guest, TestVm.Disk.EPHEMERAL)) {
+        try (var history =
+                VmHistoryChecker.start(cluster.lab(), "pausable", guest, TestVm.Disk.EPHEMERAL)) {
             cluster.lab().pause(originalServer);
             cluster.awaitNewerEpoch("pausable", epoch, guest);
             var bootId = guest.bootId();

@@ -25,7 +25,8 @@ public final class SharedLab implements ClassOrderer, BeforeAllCallback {
     public void orderClasses(ClassOrdererContext context) {
         context.getClassDescriptors()
                 .sort(
-                        Comparator.comparing((ClassDescriptor descriptor) -> !isUsedBy(descriptor.getTestClass()))
+                        Comparator.comparing((ClassDescriptor descriptor) ->
+                                        !isUsedBy(descriptor.getTestClass()))
                                 .thenComparing(ClassDescriptor::getDisplayName));
     }
 

@@ -86,7 +86,8 @@ class SnapshotTest {
         // Wait for protection only after the boot. While an emulated guest boots, its lockstep
         // replica on the other server may crash and be replaced.
         awaitProtected(level);
-        assertThat(Files.mismatch(diskCopy("alpha", level), diskCopy("bravo", level))).isEqualTo(-1);
+        assertThat(Files.mismatch(diskCopy("alpha", level), diskCopy("bravo", level)))
+                .isEqualTo(-1);
 
         // The VM no longer needs the snapshot, not even to create a new mirror.
         runBelay("vm snapshots %s --remove two", level);
@@ -165,9 +166,14 @@ class SnapshotTest {
 
         var movedBackup = Files.move(fullBackup, directory.resolve("away"));
         var refusal =
-                RawApi.call(lab, "POST", "/api/v1/vms/data/revert?to=" + incrementalBackup.getFileName(), "");
+                RawApi.call(
+                        lab,
+                        "POST",
+                        "/api/v1/vms/data/revert?to=" + incrementalBackup.getFileName(),
+                        "");
         assertThat(refusal.errorText())
-                .contains("depends on the backup " + fullBackup.getFileName(), "Nothing was changed");
+                .contains(
+                        "depends on the backup " + fullBackup.getFileName(), "Nothing was changed");
         Files.move(movedBackup, fullBackup);
         var thirdBackup = backUp(target);
         assertThat(fullBackup).as("parent of the retained incremental backup").exists();
@@ -177,7 +183,9 @@ class SnapshotTest {
 
         callApi("PUT", "/backup-pins/test?folder=" + incrementalBackup);
         backUp(target);
-        assertThat(callApi("DELETE", "/vms/data/backups/" + incrementalBackup.getFileName()).toString())
+        assertThat(
+                        callApi("DELETE", "/vms/data/backups/" + incrementalBackup.getFileName())
+                                .toString())
                 .contains("still needs");
         assertThat(fullBackup).as("parent of the pinned incremental backup").exists();
         callApi("DELETE", "/backup-pins/test");
@@ -211,7 +219,8 @@ class SnapshotTest {
         var snapshotServer = snapshotServers.path(0).asText();
         lab.kill(snapshotServer);
         assertThat(runBelay("vm snapshots undo")).contains("pre", "unavailable", snapshotServer);
-        assertThat(callApi("POST", "/vms/undo/snapshots?as=pre").toString()).contains("already has");
+        assertThat(callApi("POST", "/vms/undo/snapshots?as=pre").toString())
+                .contains("already has");
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> runBelay("vm revert undo --undo").contains("again"));
@@ -230,7 +239,8 @@ class SnapshotTest {
         start("undo", guest);
         assertThat(guest.lineCount()).isEqualTo(2);
         awaitProtected("undo");
-        assertThat(Files.mismatch(diskCopy("alpha", "undo"), diskCopy("bravo", "undo"))).isEqualTo(-1);
+        assertThat(Files.mismatch(diskCopy("alpha", "undo"), diskCopy("bravo", "undo")))
+                .isEqualTo(-1);
     }
 
     private String addExtraDisk() {
@@ -291,7 +301,8 @@ class SnapshotTest {
     private String runBelay(String argsFormat, Object... values) {
         try {
             return Script.run(
-                    ("../../belay " + argsFormat.formatted(values) + " --lab " + lab.name()).split(" "));
+                    ("../../belay " + argsFormat.formatted(values) + " --lab " + lab.name())
+                            .split(" "));
         } catch (Exception e) {
             throw new IllegalStateException(e);
         }

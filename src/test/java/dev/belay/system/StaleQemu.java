@@ -27,7 +27,8 @@ record StaleQemu(Lab lab, String vm, String server) {
         run("ip -n " + lab.namespace(server) + " link set br0 type bridge ageing_time 0");
         long initialCount = tapPacketCount();
         run("kill -CONT " + pid());
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> tapPacketCount() > initialCount + MIN_PACKETS);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> tapPacketCount() > initialCount + MIN_PACKETS);
         run("ip -n " + lab.namespace(server) + " link set br0 type bridge ageing_time 30000");
     }
 

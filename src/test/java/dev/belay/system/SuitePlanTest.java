@@ -46,6 +46,7 @@ class SuitePlanTest {
 
     /**
      * A test class or method with its tags.
+     *
      * @param name either {@code Class} or {@code Class.method}
      */
     private record TaggedElement(String name, List<String> ownTags, List<String> inheritedTags) {
@@ -61,7 +62,8 @@ class SuitePlanTest {
     static void readTestSources() throws IOException {
         for (var module : List.of("actors", "persistence", "cluster-node", "deployment", ".")) {
             try (var files = Files.walk(ROOT.resolve(module).resolve("src/test/java"))) {
-                for (var file : files.filter(path -> path.toString().endsWith("Test.java")).toList()) {
+                for (var file :
+                        files.filter(path -> path.toString().endsWith("Test.java")).toList()) {
                     SOURCES.put(file, Files.readString(file));
                 }
             }
@@ -79,7 +81,8 @@ class SuitePlanTest {
                 classTags = tags;
                 TAGGED_TESTS.add(new TaggedElement(className, tags, List.of()));
             } else if (!tags.isEmpty()) {
-                TAGGED_TESTS.add(new TaggedElement(className + "." + match.group(2), tags, classTags));
+                TAGGED_TESTS.add(
+                        new TaggedElement(className + "." + match.group(2), tags, classTags));
             }
         }
     }
@@ -95,7 +98,10 @@ class SuitePlanTest {
 
     @Test
     void everySmokeTestIsListed() throws IOException {
-        assertThat(TAGGED_TESTS.stream().filter(test -> test.ownTags().contains(SMOKE)).map(TaggedElement::name))
+        assertThat(
+                        TAGGED_TESTS.stream()
+                                .filter(test -> test.ownTags().contains(SMOKE))
+                                .map(TaggedElement::name))
                 .as("every smoke test has a line in src/test/smoke.txt")
                 .containsExactlyInAnyOrderElementsOf(
                         rows("smoke.txt").stream().map(row -> row[1]).toList());
@@ -136,7 +142,8 @@ class SuitePlanTest {
 
     @Test
     void everyTopicHasTests() throws IOException {
-        assertThat(TAGGED_TESTS.stream().flatMap(test -> test.topics().stream())).containsAll(topics());
+        assertThat(TAGGED_TESTS.stream().flatMap(test -> test.topics().stream()))
+                .containsAll(topics());
     }
 
     @Test

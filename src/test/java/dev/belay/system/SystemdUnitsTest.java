@@ -17,7 +17,8 @@ class SystemdUnitsTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
     private static final Path FIREWALL_UNIT =
             ROOT.resolve("deployment/systemd/belay-docker-firewall.service");
-    private static final Pattern SHELL_COMMAND = Pattern.compile("(?m)^ExecStart=/bin/sh -c '(.*)'$");
+    private static final Pattern SHELL_COMMAND =
+            Pattern.compile("(?m)^ExecStart=/bin/sh -c '(.*)'$");
 
     /** At run time, systemd would simply ignore a mistyped line. */
     @Test
@@ -63,7 +64,12 @@ class SystemdUnitsTest {
         Script.installFake(directory, "ip6tables", "#!/bin/sh\nexit 1\n");
 
         for (int start = 0; start < 2; start++) {
-            Script.run("env", "PATH=" + directory + ":/usr/bin:/bin", "/bin/sh", "-c", firewallCommand());
+            Script.run(
+                    "env",
+                    "PATH=" + directory + ":/usr/bin:/bin",
+                    "/bin/sh",
+                    "-c",
+                    firewallCommand());
         }
 
         assertThat(directory.resolve("rules"))
@@ -76,7 +82,8 @@ class SystemdUnitsTest {
 
     @Test
     void firewallUnitSucceedsWithoutIptables(@TempDir Path emptyDirectory) throws IOException {
-        assertThat(Script.run("env", "PATH=" + emptyDirectory, "/bin/sh", "-c", firewallCommand())).isEmpty();
+        assertThat(Script.run("env", "PATH=" + emptyDirectory, "/bin/sh", "-c", firewallCommand()))
+                .isEmpty();
     }
 
     /** Returns the shell command of the Docker firewall unit, unescaped as systemd would. */

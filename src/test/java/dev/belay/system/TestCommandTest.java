@@ -208,7 +208,8 @@ class TestCommandTest {
     void continuesAfterFailedTopicAndKeepsOnlyItsLogs() throws IOException {
         injectFailure("lockstep");
 
-        assertThat(runCommand(1, "--deep")).containsSubsequence("lockstep   FAILED", "backup     passed");
+        assertThat(runCommand(1, "--deep"))
+                .containsSubsequence("lockstep   FAILED", "backup     passed");
         assertThat(root.resolve("target/test-results/lockstep/labs/node.log")).exists();
         assertThat(root.resolve("target/test-results/backup/labs")).doesNotExist();
     }

@@ -31,7 +31,8 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
     }
 
     private static LabOptions options(LabOptions options) {
-        return RECORDING.unpack(options, directory)
+        return RECORDING
+                .unpack(options, directory)
                 .withEnvironment(RecordedTime.environment(RESTART_TIME, directory));
     }
 

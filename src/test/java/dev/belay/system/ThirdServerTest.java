@@ -81,7 +81,8 @@ class ThirdServerTest {
         var failedServer = lockstepVm.primary();
         var survivor = lockstepVm.secondary();
         var spareServer = spareServer();
-        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().killProcesses(failedServer), survivor);
+        lockstepVm.assertUninterruptedWithWrites(
+                () -> LAB.lab().killProcesses(failedServer), survivor);
         awaitLockstepOn(survivor, spareServer);
     }
 
@@ -91,7 +92,8 @@ class ThirdServerTest {
         var partitionedServer = lockstepVm.secondary();
         var spareServer = spareServer();
         var replacedQemu = lockstepVm.qemu(partitionedServer);
-        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().cut(partitionedServer, Lab.Direction.BOTH), survivor);
+        lockstepVm.assertUninterruptedWithWrites(
+                () -> LAB.lab().cut(partitionedServer, Lab.Direction.BOTH), survivor);
         awaitLockstepOn(survivor, spareServer);
         // The replaced QEMU is only paused. It is killed once the partition heals.
         LAB.lab().heal(partitionedServer);
@@ -101,7 +103,8 @@ class ThirdServerTest {
     @Test
     void secondaryTakesOverWhenPrimaryNodeProcessCrashes() {
         var primary = lockstepVm.primary();
-        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().crash(primary), lockstepVm.secondary());
+        lockstepVm.assertUninterruptedWithWrites(
+                () -> LAB.lab().crash(primary), lockstepVm.secondary());
     }
 
     private static String spareServer() {

@@ -42,13 +42,17 @@ class TunnelTest {
         var epoch = cluster.epoch("web");
 
         for (var port : PORTS) {
-            assertThat(eavesdropper.canConnect(originalServer, port)).as("port %d of %s", port, originalServer).isFalse();
+            assertThat(eavesdropper.canConnect(originalServer, port))
+                    .as("port %d of %s", port, originalServer)
+                    .isFalse();
         }
         cluster.lab().kill(originalServer);
         cluster.awaitNewerEpoch("web", epoch, guest);
 
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(originalServer));
-        assertThat(eavesdropper.encryptedPackets()).as("packets that WireGuard encrypted").isPositive();
+        assertThat(eavesdropper.encryptedPackets())
+                .as("packets that WireGuard encrypted")
+                .isPositive();
         assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
 
         cluster.lab().start(originalServer);
@@ -57,7 +61,9 @@ class TunnelTest {
                 .untilAsserted(() ->
                         assertThat(cluster.vm("web").path("protection").asText())
                                 .isEqualTo("PROTECTED"));
-        assertThat(eavesdropper.plaintextPackets()).as("plaintext packets after a node has rebooted").isZero();
+        assertThat(eavesdropper.plaintextPackets())
+                .as("plaintext packets after a node has rebooted")
+                .isZero();
         cluster.deleteVm("web");
     }
 
@@ -79,7 +85,8 @@ class TunnelTest {
                 .isEqualTo(200);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .untilAsserted(() -> assertThat(publicKey(server)).hasSameSizeAs(oldKey).isNotEqualTo(oldKey));
+                .untilAsserted(() ->
+                        assertThat(publicKey(server)).hasSameSizeAs(oldKey).isNotEqualTo(oldKey));
 
         assertThat(cluster.epoch("mail")).as("epoch of the VM").isEqualTo(epoch);
         assertThat(guest.append("line")).isPresent();
@@ -95,7 +102,9 @@ class TunnelTest {
             lockstepVm.assertUninterruptedWithWrites(() -> setEncryption("DELETE", false), "");
             lockstepVm.assertUninterruptedWithWrites(() -> setEncryption("POST", true), "");
 
-            assertThat(lockstepVm.vmJson().path("epoch").asLong()).as("epoch of the VM").isEqualTo(epoch);
+            assertThat(lockstepVm.vmJson().path("epoch").asLong())
+                    .as("epoch of the VM")
+                    .isEqualTo(epoch);
             lockstepVm.assertNoClientErrors();
         }
         cluster.deleteVm(LockstepVmDriver.VM);

@@ -97,7 +97,8 @@ class UefiTest {
     }
 
     private static WebSocket openConsole(HttpClient client) throws Exception {
-        var address = api().resolve(VM_PATH + "/console/stream").toString().replaceFirst("^http", "ws");
+        var address =
+                api().resolve(VM_PATH + "/console/stream").toString().replaceFirst("^http", "ws");
         return client.newWebSocketBuilder()
                 .buildAsync(URI.create(address), new WebSocket.Listener() {})
                 .get();

@@ -48,7 +48,8 @@ class UnhealthyServerMigrationTest {
                     .ignoreExceptions()
                     .until(() -> uplinkHealth(unhealthyServer).equals("FAILED"));
             var repliesBefore = client.replyCount();
-            await().atMost(ClusterDriver.TIMEOUT).until(() -> client.replyCount() > repliesBefore + 50);
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() -> client.replyCount() > repliesBefore + 50);
             var replies = client.finish();
             assertThat(replies.getLast())
                     .as("no lost or duplicate replies")
@@ -62,7 +63,9 @@ class UnhealthyServerMigrationTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> uplinkHealth(unhealthyServer).equals("HEALTHY"));
-        assertThat(cluster.serverOf(VM)).as("VM does not migrate back").isEqualTo(cluster.otherServer(unhealthyServer));
+        assertThat(cluster.serverOf(VM))
+                .as("VM does not migrate back")
+                .isEqualTo(cluster.otherServer(unhealthyServer));
         cluster.awaitSingleQemu(VM);
         cluster.deleteVm(VM);
     }

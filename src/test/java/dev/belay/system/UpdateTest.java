@@ -50,7 +50,8 @@ class UpdateTest {
 
     @Test
     void updateAndRollbackCauseNoRebootOrBrokenConnection() throws IOException {
-        cluster.finishUpdate(); // Advances to the newest cluster version that the last release supports.
+        cluster.finishUpdate(); // Advances to the newest cluster version that the last release
+        // supports.
         var guests = new LinkedHashMap<String, GuestClient>();
         var bootIds = new LinkedHashMap<String, Optional<String>>();
         var clients = new LinkedHashMap<String, SteadyClient>();
@@ -81,7 +82,9 @@ class UpdateTest {
         assertThat(outputs.get(5)).contains("witness restarted with 0.3.0");
         assertThat(String.join("", outputs)).contains("system is back in sync");
         guests.forEach((level, guest) ->
-                assertThat(guest.bootId()).as("boot ID of %s", level).isEqualTo(bootIds.get(level)));
+                assertThat(guest.bootId())
+                        .as("boot ID of %s", level)
+                        .isEqualTo(bootIds.get(level)));
         clients.forEach((level, client) ->
                 assertThat(client.stats())
                         .as("client statistics of %s", level)
@@ -112,7 +115,8 @@ class UpdateTest {
         return Script.run(command.toArray(String[]::new));
     }
 
-    private void printLongestWaits(String node, List<String> args, Map<String, SteadyClient> clients) {
+    private void printLongestWaits(
+            String node, List<String> args, Map<String, SteadyClient> clients) {
         clients.forEach((level, client) ->
                 System.out.printf(
                         "longest wait at level %s while %s was updated %s: %d ms%n",

@@ -89,7 +89,8 @@ class UplinkLossTest {
     void lockstepVmSwitchesToServerWithWorkingUplink() {
         try (var lockstepVm = LockstepVmDriver.create(LAB.lab())) {
             var primary = lockstepVm.primary();
-            lockstepVm.assertUninterruptedWithWrites(() -> setCarrier(primary, false), cluster.otherServer(primary));
+            lockstepVm.assertUninterruptedWithWrites(
+                    () -> setCarrier(primary, false), cluster.otherServer(primary));
         }
         // Restore the uplink first, because API requests also use the client network.
         restoreUplinks();
@@ -99,7 +100,9 @@ class UplinkLossTest {
     private static void awaitMoreReplies(SteadyClient client) {
         var repliesBefore = client.stats().replies();
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> client.stats().replies() > repliesBefore + 50 || !client.stats().isErrorFree());
+                .until(() ->
+                        client.stats().replies() > repliesBefore + 50
+                                || !client.stats().isErrorFree());
         assertThat(client.stats().isErrorFree()).as("%s", client.stats()).isTrue();
     }
 
@@ -111,13 +114,7 @@ class UplinkLossTest {
         var peerIndex = links(server, "dev", "up0").path(0).path("link_index").asInt();
         for (var link : runForJson("ip", "-j", "link")) {
             if (link.path("ifindex").asInt() == peerIndex) {
-                run(
-                        "ip",
-                        "link",
-                        "set",
-                        "dev",
-                        link.path("ifname").asText(),
-                        isUp ? "up" : "down");
+                run("ip", "link", "set", "dev", link.path("ifname").asText(), isUp ? "up" : "down");
             }
         }
     }

@@ -40,7 +40,8 @@ final class VmHistoryChecker implements AutoCloseable {
     private volatile boolean closed;
 
     /** The guest's reply to a probe. */
-    private record Observation(String bootId, String location, long sentNanos, long receivedNanos) {}
+    private record Observation(
+            String bootId, String location, long sentNanos, long receivedNanos) {}
 
     private VmHistoryChecker(Lab lab, String vm, GuestClient guest) {
         this.lab = lab;
@@ -100,7 +101,8 @@ final class VmHistoryChecker implements AutoCloseable {
         guest.bootId()
                 .ifPresent(bootId -> {
                     synchronized (this) {
-                        observations.add(new Observation(bootId, location, sentNanos, System.nanoTime()));
+                        observations.add(
+                                new Observation(bootId, location, sentNanos, System.nanoTime()));
                     }
                 });
     }
@@ -143,7 +145,8 @@ final class VmHistoryChecker implements AutoCloseable {
     }
 
     private boolean hasNetwork(String location) {
-        return location.equals(OUTSIDE) || Files.exists(Path.of("/run/netns", lab.namespace(location)));
+        return location.equals(OUTSIDE)
+                || Files.exists(Path.of("/run/netns", lab.namespace(location)));
     }
 
     private synchronized Set<String> locationsWithRepliesSince(long sinceNanos) {
@@ -154,7 +157,9 @@ final class VmHistoryChecker implements AutoCloseable {
     }
 
     private synchronized void assertConsistent() {
-        assertThat(findOverlappingBoots()).as("boots of %s that answered at the same time", vm).isEmpty();
+        assertThat(findOverlappingBoots())
+                .as("boots of %s that answered at the same time", vm)
+                .isEmpty();
         filterMonitor.check();
         assertThat(acknowledgedLines)
                 .as("acknowledged line numbers (a duplicate indicates a lost line)")
@@ -176,7 +181,8 @@ final class VmHistoryChecker implements AutoCloseable {
         observations.stream()
                 .sorted(Comparator.comparingLong(Observation::receivedNanos))
                 .forEach(observation ->
-                        byBoot.computeIfAbsent(observation.bootId, _ -> new ArrayList<>()).add(observation));
+                        byBoot.computeIfAbsent(observation.bootId, _ -> new ArrayList<>())
+                                .add(observation));
         var violations = new ArrayList<String>();
         var boots = new ArrayList<>(byBoot.values());
         for (int i = 1; i < boots.size(); i++) {
@@ -186,7 +192,11 @@ final class VmHistoryChecker implements AutoCloseable {
                         .filter(observation -> observation.sentNanos > firstReply.receivedNanos)
                         .map(observation ->
                                 "%s answered %d ms after %s had"
-                                        .formatted(observation, (observation.sentNanos - firstReply.receivedNanos) / 1_000_000, firstReply))
+                                        .formatted(
+                                                observation,
+                                                (observation.sentNanos - firstReply.receivedNanos)
+                                                        / 1_000_000,
+                                                firstReply))
                         .forEach(violations::add);
             }
         }

@@ -78,7 +78,10 @@ class WindowsHardwareTest {
 
         var backupOutput = runVmCommand("backup win --to " + backups);
         assertThat(backupOutput).contains("VssOption");
-        assertThat(runVmCommand("backup win --to " + Files.createDirectory(backups.resolve("next"))))
+        assertThat(
+                        runVmCommand(
+                                "backup win --to "
+                                        + Files.createDirectory(backups.resolve("next"))))
                 .doesNotContain("VssOption");
         var backupPathMatcher = Pattern.compile(backups + "/win-[-\\d]+").matcher(backupOutput);
         assertThat(backupPathMatcher.find()).isTrue();
@@ -122,7 +125,12 @@ class WindowsHardwareTest {
         guest =
                 new GuestClient(
                         LAB.lab()
-                                .createVm(VM, address -> spec.put("commandLine", commandLine.formatted(address)))
+                                .createVm(
+                                        VM,
+                                        address ->
+                                                spec.put(
+                                                        "commandLine",
+                                                        commandLine.formatted(address)))
                                 .address());
         cluster.awaitReachable(guest);
     }

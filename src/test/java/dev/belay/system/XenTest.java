@@ -137,7 +137,9 @@ class XenTest {
         Script.run("ip", "link", "set", "xen" + firstServer + "0", "nomaster");
         assertThat(guest.append("while isolated")).contains(2L);
         awaitVmField("primary", secondServer);
-        assertThat(awaitBoot()).as("first boot ID seen after the VM is reassigned").isNotEqualTo(bootId);
+        assertThat(awaitBoot())
+                .as("first boot ID seen after the VM is reassigned")
+                .isNotEqualTo(bootId);
         assertThat(guest.append("second")).contains(3L);
 
         Script.run("ip", "link", "set", "xen" + firstServer + "0", "master", "xen0");
@@ -176,7 +178,8 @@ class XenTest {
     private void powerOn() throws IOException {
         Files.write(sharedDirectory.resolve("web.raw"), new byte[16 << 20]);
         Files.writeString(
-                sharedDirectory.resolve("web.xml"), DOMAIN_XML.formatted(System.getenv("BELAY_XEN"), sharedDirectory));
+                sharedDirectory.resolve("web.xml"),
+                DOMAIN_XML.formatted(System.getenv("BELAY_XEN"), sharedDirectory));
         Script.run(
                 "sh",
                 "-ec",
@@ -197,7 +200,8 @@ class XenTest {
         var config =
                 Files.writeString(
                         sharedDirectory.resolve(node + ".conf"),
-                        CONFIG.formatted(node, isServer ? "/var/lib/belay" : sharedDirectory, lastOctet));
+                        CONFIG.formatted(
+                                node, isServer ? "/var/lib/belay" : sharedDirectory, lastOctet));
         var nodeCommand =
                 LabOptions.defaultNodeCommand().stream()
                         .map(Tool::shellQuote)
@@ -218,7 +222,11 @@ class XenTest {
         var builder =
                 isServer
                         ? new ProcessBuilder(
-                                "resources/xen-host.sh", sharedDirectory.toString(), "sh", "-c", dom0Script)
+                                "resources/xen-host.sh",
+                                sharedDirectory.toString(),
+                                "sh",
+                                "-c",
+                                dom0Script)
                         : new ProcessBuilder("sh", "-c", "exec " + nodeCommand);
         builder.environment()
                 .putAll(Map.of("TAPS", "xen%1$s0 xen%1$s1".formatted(node), "CLASSPATH", ""));

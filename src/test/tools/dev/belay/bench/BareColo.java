@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.LabException;
 import dev.belay.model.spec.KernelBoot;
+import dev.belay.os.Await;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
-import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
@@ -94,6 +94,7 @@ final class BareColo implements AutoCloseable, QmpListener {
 
     /**
      * Starts the primary QEMU.
+     *
      * @param image the raw disk image to copy; if absent, the disk is blank
      */
     BareColo(int memoryMib, KernelBoot boot, Optional<Path> image) throws IOException {
@@ -141,7 +142,9 @@ final class BareColo implements AutoCloseable, QmpListener {
                         "-append",
                         boot.commandLine()));
         command.addAll(
-                List.of((MACHINE_OPTIONS.formatted(name) + options.replace("HOST", HOST_ADDRESS)).split("\\s+")));
+                List.of(
+                        (MACHINE_OPTIONS.formatted(name) + options.replace("HOST", HOST_ADDRESS))
+                                .split("\\s+")));
         qemus.add(
                 new ProcessBuilder(command)
                         .directory(dir.toFile())
@@ -149,7 +152,10 @@ final class BareColo implements AutoCloseable, QmpListener {
                         .start());
         return Await.result(
                 QmpClient.connect(
-                        dir.resolve(name + ".qmp"), Duration.ofSeconds(30), this, QmpRecorder.NONE));
+                        dir.resolve(name + ".qmp"),
+                        Duration.ofSeconds(30),
+                        this,
+                        QmpRecorder.NONE));
     }
 
     void enterLockstep() throws IOException {
@@ -176,7 +182,8 @@ final class BareColo implements AutoCloseable, QmpListener {
         execute(
                 primary,
                 "blockdev-add",
-                remoteDiskOptions.set("file", QemuCommand.nbdNode("nbd", HOST_ADDRESS, 9002, "local")));
+                remoteDiskOptions.set(
+                        "file", QemuCommand.nbdNode("nbd", HOST_ADDRESS, 9002, "local")));
         execute(
                 primary,
                 "x-blockdev-change",
@@ -211,7 +218,8 @@ final class BareColo implements AutoCloseable, QmpListener {
     public synchronized void onEvent(String name, JsonNode data) {
         long now = System.nanoTime();
         if (name.equals("STOP")) {
-            earlyCheckpointCount += now - stoppedAtNanos < CHECKPOINT_INTERVAL_MILLIS * 0.85e6 ? 1 : 0;
+            earlyCheckpointCount +=
+                    now - stoppedAtNanos < CHECKPOINT_INTERVAL_MILLIS * 0.85e6 ? 1 : 0;
             stoppedAtNanos = now;
         } else if (name.equals("RESUME")) {
             checkpointCount++;

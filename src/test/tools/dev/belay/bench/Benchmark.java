@@ -6,6 +6,7 @@ import java.util.List;
 
 /**
  * One scenario of the failover benchmark.
+ *
  * @param name the scenario's name on the command line
  */
 record Benchmark(String name, String description, Measurement measurement) {
@@ -16,6 +17,7 @@ record Benchmark(String name, String description, Measurement measurement) {
 
     /**
      * The parameters of a benchmark run.
+     *
      * @param runs how many times each fault is injected
      * @param loadDuration how long the machine is kept busy
      */

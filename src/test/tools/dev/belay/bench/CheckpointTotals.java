@@ -5,12 +5,14 @@ import dev.belay.lab.LabException;
 /**
  * A lockstep VM's checkpoint counters over a period of time. A lockstep VM runs on a primary and a
  * secondary server at once. A checkpoint briefly pauses it to copy its state to the secondary.
+ *
  * @param seconds the length of the period; in a single reading, the time of that reading
  * @param earlyCount the number of checkpoints that happened early because the two instances' output
- * differed
+ *     differed
  * @param intervalMillis the checkpoint interval at the end of the period
  */
-record CheckpointTotals(double seconds, long count, long earlyCount, long pausedMillis, long intervalMillis) {
+record CheckpointTotals(
+        double seconds, long count, long earlyCount, long pausedMillis, long intervalMillis) {
     private static final int MIN_INTERVAL_TO_PAUSE_RATIO = 3;
 
     /** Returns the primary's totals since the VM entered lockstep. */

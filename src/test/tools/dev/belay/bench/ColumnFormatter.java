@@ -12,14 +12,19 @@ final class ColumnFormatter {
      * Formats a table. The first {@code leftAlignedColumns} columns are left-aligned, and the
      * others are right-aligned.
      */
-    static String formatTable(int leftAlignedColumns, List<String> header, List<List<String>> rows) {
+    static String formatTable(
+            int leftAlignedColumns, List<String> header, List<List<String>> rows) {
         var lines = Stream.concat(Stream.of(header), rows.stream()).toList();
         var text = new StringBuilder();
         for (var line : lines) {
             text.append(text.isEmpty() ? "" : "\n");
             for (int i = 0; i < header.size(); i++) {
                 int column = i;
-                int width = lines.stream().mapToInt(cells -> cells.get(column).length()).max().orElse(0);
+                int width =
+                        lines.stream()
+                                .mapToInt(cells -> cells.get(column).length())
+                                .max()
+                                .orElse(0);
                 var padding = " ".repeat(width - line.get(i).length());
                 text.append(i < leftAlignedColumns ? line.get(i) + padding : padding + line.get(i));
                 text.append(i < header.size() - 1 ? "  " : "");

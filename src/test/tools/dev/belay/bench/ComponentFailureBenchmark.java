@@ -1,7 +1,7 @@
 package dev.belay.bench;
 
-import dev.belay.lab.LabException;
 import dev.belay.lab.ComponentFault;
+import dev.belay.lab.LabException;
 import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.util.ArrayList;
@@ -20,10 +20,23 @@ final class ComponentFailureBenchmark {
     private static final int WRITE_COUNT = 200;
 
     private enum Scenario {
-        PRIMARY_DISK_ERROR("its own disk fails", ComponentFault.DISK_ERROR, true, DISK_ERROR_TARGET_MILLIS),
-        PRIMARY_DISK_HANG("its own disk falls silent", ComponentFault.DISK_HANG, true, DISK_HANG_TARGET_MILLIS),
-        MIRROR_DISK_ERROR("the disk with its copy fails", ComponentFault.DISK_ERROR, false, DISK_ERROR_TARGET_MILLIS),
-        UPLINK_DOWN("its server's uplink loses the carrier", ComponentFault.UPLINK_CARRIER, true, UPLINK_TARGET_MILLIS);
+        PRIMARY_DISK_ERROR(
+                "its own disk fails", ComponentFault.DISK_ERROR, true, DISK_ERROR_TARGET_MILLIS),
+        PRIMARY_DISK_HANG(
+                "its own disk falls silent",
+                ComponentFault.DISK_HANG,
+                true,
+                DISK_HANG_TARGET_MILLIS),
+        MIRROR_DISK_ERROR(
+                "the disk with its copy fails",
+                ComponentFault.DISK_ERROR,
+                false,
+                DISK_ERROR_TARGET_MILLIS),
+        UPLINK_DOWN(
+                "its server's uplink loses the carrier",
+                ComponentFault.UPLINK_CARRIER,
+                true,
+                UPLINK_TARGET_MILLIS);
 
         private final String description;
         private final ComponentFault fault;
@@ -41,7 +54,9 @@ final class ComponentFailureBenchmark {
     private ComponentFailureBenchmark() {}
 
     static List<Metric> measure(Benchmark.Plan plan) {
-        return Stream.of(Scenario.values()).flatMap(scenario -> measure(scenario, plan).stream()).toList();
+        return Stream.of(Scenario.values())
+                .flatMap(scenario -> measure(scenario, plan).stream())
+                .toList();
     }
 
     private static List<Metric> measure(Scenario scenario, Benchmark.Plan plan) {
@@ -55,7 +70,10 @@ final class ComponentFailureBenchmark {
                     var client = new SteadyClient(testbed.guestAddress())) {
                 for (int run = 1; run <= plan.runs(); run++) {
                     awaitMirror(testbed);
-                    var server = scenario.onPrimary ? testbed.primary() : testbed.vmJson().path("secondary").asText();
+                    var server =
+                            scenario.onPrimary
+                                    ? testbed.primary()
+                                    : testbed.vmJson().path("secondary").asText();
                     client.resetLongestWait();
                     writer.resetMaxLatency();
                     testbed.lab().fail(server, scenario.fault);
@@ -91,12 +109,20 @@ final class ComponentFailureBenchmark {
             diskLineCounts = writer.verify();
         }
         return List.of(
-                Metric.of(scenario.description + " -> longest write", "ms", writeLatencies, scenario.targetMillis),
+                Metric.of(
+                        scenario.description + " -> longest write",
+                        "ms",
+                        writeLatencies,
+                        scenario.targetMillis),
                 Metric.of("... longest wait on a connection held open", "ms", replyLatencies),
                 Metric.of(
-                        "... replies wrong, lost or twice", "replies", List.of((double) wrongReplies), 0),
+                        "... replies wrong, lost or twice",
+                        "replies",
+                        List.of((double) wrongReplies),
+                        0),
                 Metric.of(
-                        "... acknowledged lines lost or there twice, of " + diskLineCounts.acknowledged(),
+                        "... acknowledged lines lost or there twice, of "
+                                + diskLineCounts.acknowledged(),
                         "lines",
                         List.of((double) (diskLineCounts.lost() + diskLineCounts.duplicated())),
                         0));
@@ -118,7 +144,9 @@ final class ComponentFailureBenchmark {
                     Metric.of(
                             "... the one : the other",
                             "times",
-                            List.of(Metric.median(mirroredLatencies) / Metric.median(unmirroredLatencies))));
+                            List.of(
+                                    Metric.median(mirroredLatencies)
+                                            / Metric.median(unmirroredLatencies))));
         }
     }
 

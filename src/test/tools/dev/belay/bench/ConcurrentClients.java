@@ -42,9 +42,11 @@ final class ConcurrentClients {
 
     /**
      * Sends requests for the given duration, which excludes connection setup.
+     *
      * @throws LabException if any client fails
      */
-    static Sample measure(DebianGuest guest, Workload workload, int clientCount, Duration duration) {
+    static Sample measure(
+            DebianGuest guest, Workload workload, int clientCount, Duration duration) {
         return new ConcurrentClients(guest, workload, clientCount).measure(duration);
     }
 
@@ -52,12 +54,21 @@ final class ConcurrentClients {
         try (var executor =
                 Executors.newThreadPerTaskExecutor(Thread.ofPlatform().daemon().factory())) {
             try {
-                runOnEachClient(executor, duration, () -> connections.add(workload.connector().open(guest)));
+                runOnEachClient(
+                        executor,
+                        duration,
+                        () -> connections.add(workload.connector().open(guest)));
                 var unassignedConnections = new ConcurrentLinkedQueue<>(connections);
                 var startNanos = System.nanoTime();
                 var deadline = startNanos + duration.toNanos();
                 var latencies =
-                        runOnEachClient(executor, duration, () -> measureLatencies(unassignedConnections.remove(), deadline)).stream()
+                        runOnEachClient(
+                                        executor,
+                                        duration,
+                                        () ->
+                                                measureLatencies(
+                                                        unassignedConnections.remove(), deadline))
+                                .stream()
                                 .flatMap(List::stream)
                                 .toList();
                 var seconds = (System.nanoTime() - startNanos) / 1e9;
@@ -82,7 +93,8 @@ final class ConcurrentClients {
         return latencies;
     }
 
-    private <T> List<T> runOnEachClient(ExecutorService executor, Duration duration, Callable<T> task) {
+    private <T> List<T> runOnEachClient(
+            ExecutorService executor, Duration duration, Callable<T> task) {
         try {
             var results = new ArrayList<T>();
             for (var future :

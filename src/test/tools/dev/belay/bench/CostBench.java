@@ -70,7 +70,8 @@ final class CostBench implements Callable<Integer> {
         }
         if (measuresEncryption) {
             var costs =
-                    EncryptionCost.measure(runs, Duration.ofSeconds(seconds), new TimedProgress(System.err));
+                    EncryptionCost.measure(
+                            runs, Duration.ofSeconds(seconds), new TimedProgress(System.err));
             spec.commandLine()
                     .getOut()
                     .println(json ? MetricFormatter.json(costs) : EncryptionCost.table(costs));

@@ -67,7 +67,9 @@ final class DiskBench implements Callable<Integer> {
         require(
                 sizesGib.stream().allMatch(size -> size >= 1 && size <= MAX_GIB),
                 "--gib must be from 1 to " + MAX_GIB);
-        require(selectedPart.matches("|io|resync|holes|heap"), "--only must be io, resync, holes or heap");
+        require(
+                selectedPart.matches("|io|resync|holes|heap"),
+                "--only must be io, resync, holes or heap");
         require(Files.isDirectory(directory), "--dir must be an existing directory");
         // The log goes to standard output, where it would break the JSON.
         System.setProperty("belay.log.level", "OFF");

@@ -3,30 +3,30 @@ package dev.belay.bench;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.SparseFile;
-import dev.belay.os.Await;
 import dev.belay.qemu.QemuHypervisor;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.DiskChecksums;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
-import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -102,7 +102,8 @@ final class DiskGraphs implements AutoCloseable {
 
     /** Postpones the deadline at which Belay's watchdog processes would stop the daemons. */
     void renewLease() {
-        hypervisor.asHypervisor()
+        hypervisor
+                .asHypervisor()
                 .replicas()
                 .extendDeadline(INCARNATION, BootClock.nanos() + LockstepTestbed.TIMEOUT.toNanos());
     }
@@ -110,12 +111,19 @@ final class DiskGraphs implements AutoCloseable {
     private Manifest startDaemon(String name, boolean fragmented) throws IOException {
         var spec = VmSpec.of(new VmName(name), 64).withDisks(List.of(DISK));
         var runRight = new RunRight(spec.name(), EPOCH, new ServerName("alpha"), INCARNATION);
-        var primaryRunRight = new RunRight(spec.name(), new Epoch(1), new ServerName("bravo"), INCARNATION);
+        var primaryRunRight =
+                new RunRight(spec.name(), new Epoch(1), new ServerName("bravo"), INCARNATION);
         renewLease();
         Await.result(
-                hypervisor.asHypervisor()
+                hypervisor
+                        .asHypervisor()
                         .pairs()
-                        .prepareSecondary(runRight, primaryRunRight, PairPurpose.MIRROR, spec, DiskHistory.HAS_RUN));
+                        .prepareSecondary(
+                                runRight,
+                                primaryRunRight,
+                                PairPurpose.MIRROR,
+                                spec,
+                                DiskHistory.HAS_RUN));
         fill(file(spec), fragmented);
         return Manifest.read(ReplicaFiles.of(settings.runDir(), spec.name(), EPOCH).manifest())
                 .orElseThrow();
@@ -134,7 +142,8 @@ final class DiskGraphs implements AutoCloseable {
         }
         var bytes = new byte[CHUNK_BYTES];
         new Random(1).nextBytes(bytes);
-        var block = ByteBuffer.allocateDirect(CHUNK_BYTES + 4096).alignedSlice(4096).put(bytes).flip();
+        var block =
+                ByteBuffer.allocateDirect(CHUNK_BYTES + 4096).alignedSlice(4096).put(bytes).flip();
         try (var out =
                 FileChannel.open(file, StandardOpenOption.WRITE, ExtendedOpenOption.DIRECT)) {
             for (long chunk : chunks) {
@@ -182,7 +191,8 @@ final class DiskGraphs implements AutoCloseable {
         images.put("unmirrored", toImageArgument(blockNode(localDaemon, DISK)));
         images.put("unmirrored, fast path", toImageArgument(fastPathNode));
         images.put("mirrored", toImageArgument(mirroredBlockNode(DISK)));
-        images.put("mirrored, fast path", toImageArgument(mirroredBlockNode(DISK.withFastPath(true))));
+        images.put(
+                "mirrored, fast path", toImageArgument(mirroredBlockNode(DISK.withFastPath(true))));
         return images;
     }
 
@@ -198,7 +208,9 @@ final class DiskGraphs implements AutoCloseable {
 
     private ObjectNode mirroredBlockNode(DiskSpec disk) {
         var quorum = PairCommand.quorumNode(0, EPOCH, "");
-        quorum.putArray("children").add(blockNode(localDaemon, disk)).add(blockNode(remoteDaemon, DISK));
+        quorum.putArray("children")
+                .add(blockNode(localDaemon, disk))
+                .add(blockNode(remoteDaemon, DISK));
         return quorum;
     }
 
@@ -223,8 +235,9 @@ final class DiskGraphs implements AutoCloseable {
 
     /**
      * Measures checksum throughput.
+     *
      * @param useCurrentAlgorithm if false, uses the algorithm of Belay 0.2.0, which is MD5 without
-     * read-ahead
+     *     read-ahead
      */
     double checksumMibPerSecond(boolean useCurrentAlgorithm) throws IOException {
         renewLease();

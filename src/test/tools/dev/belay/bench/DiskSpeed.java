@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  * Runs {@code qemu-img bench} on each disk configuration of {@link DiskGraphs}, and holds the
  * results. Every round measures all configurations, so that a change in the machine's load affects
  * them equally.
+ *
  * @param notes the extent count and checksum throughput of each test file
  */
 record DiskSpeed(List<Row> rows, List<String> notes) {
@@ -37,7 +38,8 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                     new Load("1M read", "-s 1M -d 4"),
                     new Load("4K write QD1", SCATTERED_4K_OPTIONS + " -w -d 1"),
                     new Load("4K write QD32", SCATTERED_4K_OPTIONS + " -w -d 32"),
-                    new Load("4K write+flush", SCATTERED_4K_OPTIONS + " -w -d 1 --flush-interval 1"),
+                    new Load(
+                            "4K write+flush", SCATTERED_4K_OPTIONS + " -w -d 1 --flush-interval 1"),
                     new Load("1M write", "-w -s 1M -d 4"));
 
     private static final Pattern TIMING_OUTPUT =
@@ -47,6 +49,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
 
     /**
      * The result for one load.
+     *
      * @param ratio the IOPS relative to plain QEMU
      * @param cpuMicros the CPU time per request
      */
@@ -107,7 +110,9 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                         graphs,
                                         image,
                                         load,
-                                        load.options().contains("1M") ? MIN_REQUESTS : 10 * MIN_REQUESTS))
+                                        load.options().contains("1M")
+                                                ? MIN_REQUESTS
+                                                : 10 * MIN_REQUESTS))
                         .toList();
         var rounds = new ArrayList<List<Sample>>();
         while (rounds.size() < runs) {
@@ -118,7 +123,11 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                 graphs,
                                 images.get(k),
                                 load,
-                                (int) Math.max(MIN_REQUESTS, previousRound.get(k).iops() * TARGET_SECONDS_PER_RUN)));
+                                (int)
+                                        Math.max(
+                                                MIN_REQUESTS,
+                                                previousRound.get(k).iops()
+                                                        * TARGET_SECONDS_PER_RUN)));
             }
             rounds.add(round);
             previousRound = round;
@@ -141,7 +150,8 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                                         round ->
                                                                 1e6
                                                                         * (round.get(k).cpuSeconds()
-                                                                                - startupSamples.get(k)
+                                                                                - startupSamples
+                                                                                        .get(k)
                                                                                         .cpuSeconds())
                                                                         / round.get(k)
                                                                                 .requests()))));

@@ -137,6 +137,7 @@ final class DiskWriteClient implements AutoCloseable {
 
     /**
      * Compares the acknowledged lines with the guest's file.
+     *
      * @throws LabException if the guest cannot be queried
      */
     LineCounts verify() {
@@ -171,7 +172,10 @@ final class DiskWriteClient implements AutoCloseable {
         private void addToCounts(long acknowledged, long lineCountError) {
             lineCounts =
                     lineCounts.plus(
-                            new LineCounts(acknowledged, Math.max(0, -lineCountError), Math.max(0, lineCountError)));
+                            new LineCounts(
+                                    acknowledged,
+                                    Math.max(0, -lineCountError),
+                                    Math.max(0, lineCountError)));
         }
 
         synchronized LineCounts lineCounts() {
@@ -186,7 +190,9 @@ final class DiskWriteClient implements AutoCloseable {
             var wasIntact = lineCounts.lost() + lineCounts.duplicated() == 0;
             var includesPendingLine = !pendingLine.isEmpty() && lineCount == linesInFile + 1;
             addToCounts(0, includesPendingLine ? 0 : lineCount - linesInFile);
-            if (wasIntact && lineCounts.lost() + lineCounts.duplicated() == 0 && !matchesChecksum(checksum, includesPendingLine)) {
+            if (wasIntact
+                    && lineCounts.lost() + lineCounts.duplicated() == 0
+                    && !matchesChecksum(checksum, includesPendingLine)) {
                 // The line count matches but the contents differ, which counts as one lost line.
                 addToCounts(0, -1);
             }

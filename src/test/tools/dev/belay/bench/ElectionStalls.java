@@ -22,12 +22,13 @@ public final class ElectionStalls {
 
     /**
      * The measurements for one leader failure.
+     *
      * @param renewal the longest latency of a lease renewal
      * @param write the longest latency of a write
      * @param fsync the median fsync latency of the host's disk
      * @param longestWait the longest wait for a CPU or the disk on the host
      * @param isHostResponsive whether {@code fsync} and {@code longestWait} were within the limits
-     * that Belay assumes
+     *     that Belay assumes
      */
     public record Stall(
             LeaderFault fault,
@@ -48,20 +49,26 @@ public final class ElectionStalls {
     private ElectionStalls() {}
 
     /** Injects each kind of fault {@code rounds} times. */
-    public static Report measure(int rounds, Duration minElectionTimeout, Duration maxElectionTimeout)
+    public static Report measure(
+            int rounds, Duration minElectionTimeout, Duration maxElectionTimeout)
             throws IOException {
         var directory = Files.createTempDirectory("belay-stalls");
         var stalls = new ArrayList<Stall>();
         try (var hostMonitor = new HostLatencyMonitor(directory);
                 var lab = new VoterLab(directory, 3, minElectionTimeout, maxElectionTimeout)) {
             for (int round = 0; round < 2 * rounds; round++) {
-                stalls.add(measureStall(lab, hostMonitor, round % 2 == 0 ? LeaderFault.KILLED : LeaderFault.SILENT));
+                stalls.add(
+                        measureStall(
+                                lab,
+                                hostMonitor,
+                                round % 2 == 0 ? LeaderFault.KILLED : LeaderFault.SILENT));
             }
             return new Report(stalls, lab.recentLogLines());
         }
     }
 
-    private static Stall measureStall(VoterLab lab, HostLatencyMonitor hostMonitor, LeaderFault fault) {
+    private static Stall measureStall(
+            VoterLab lab, HostLatencyMonitor hostMonitor, LeaderFault fault) {
         var leader = lab.awaitStableLeader();
         long startNanos = System.nanoTime();
         switch (fault) {
@@ -84,17 +91,22 @@ public final class ElectionStalls {
                 hostLatency.isWithinLimits());
     }
 
-    private static Duration maxLatency(VoterLab lab, String failedLeader, String operation, long startNanos, long endNanos) {
+    private static Duration maxLatency(
+            VoterLab lab, String failedLeader, String operation, long startNanos, long endNanos) {
         var requestsDuringFault =
                 lab.requests().stream()
                         .filter(request -> !request.voter().equals(failedLeader))
                         .filter(request -> request.operation().equals(operation))
                         .filter(request ->
-                                request.sentAt() + request.latency() > startNanos && request.sentAt() < endNanos)
+                                request.sentAt() + request.latency() > startNanos
+                                        && request.sentAt() < endNanos)
                         .toList();
         for (var voter : lab.voterNames()) {
             if (!voter.equals(failedLeader)
-                    && requestsDuringFault.stream().noneMatch(request -> request.voter().equals(voter) && request.sentAt() > startNanos)) {
+                    && requestsDuringFault.stream()
+                            .noneMatch(request ->
+                                    request.voter().equals(voter)
+                                            && request.sentAt() > startNanos)) {
                 // This voter has not completed any new request since the fault began.
                 return FAULT_DURATION;
             }
@@ -113,7 +125,12 @@ public final class ElectionStalls {
         int rounds = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 10;
         long minTimeoutMillis = arguments.length > 1 ? Long.parseLong(arguments[1]) : 200;
         long maxTimeoutMillis = arguments.length > 2 ? Long.parseLong(arguments[2]) : 400;
-        var stalls = measure(rounds, Duration.ofMillis(minTimeoutMillis), Duration.ofMillis(maxTimeoutMillis)).stalls();
+        var stalls =
+                measure(
+                                rounds,
+                                Duration.ofMillis(minTimeoutMillis),
+                                Duration.ofMillis(maxTimeoutMillis))
+                        .stalls();
         System.out.println("loss    renewal ms  write ms  bare fsync ms  longest wait ms");
         for (var stall : stalls) {
             System.out.printf(

@@ -22,15 +22,20 @@ final class EncryptionCost {
 
     /**
      * The results with or without encryption, in milliseconds.
+     *
      * @param writeLatencies the latencies of writes to a mirrored disk
      * @param checkpointPauses for each run, the average time that the VM is paused to copy its
-     * state to the second server
+     *     state to the second server
      * @param failoverStalls for each run, a client's longest wait after the primary server loses
-     * power
+     *     power
      */
-    private record Costs(List<Double> writeLatencies, List<Double> checkpointPauses, List<Double> failoverStalls) {}
+    private record Costs(
+            List<Double> writeLatencies,
+            List<Double> checkpointPauses,
+            List<Double> failoverStalls) {}
 
-    private EncryptionCost(LockstepTestbed testbed, Duration duration, LabOptions.ProgressListener progress) {
+    private EncryptionCost(
+            LockstepTestbed testbed, Duration duration, LabOptions.ProgressListener progress) {
         this.testbed = testbed;
         this.duration = duration;
         this.progress = progress;
@@ -53,9 +58,13 @@ final class EncryptionCost {
             return List.of(
                     Metric.of("a mirrored write, readable", "ms", plaintext.writeLatencies()),
                     Metric.of("... encrypted", "ms", encrypted.writeLatencies()),
-                    Metric.of("pause for a checkpoint, readable", "ms", plaintext.checkpointPauses()),
+                    Metric.of(
+                            "pause for a checkpoint, readable", "ms", plaintext.checkpointPauses()),
                     Metric.of("... encrypted", "ms", encrypted.checkpointPauses()),
-                    Metric.of("longest wait at a power cut, readable", "ms", plaintext.failoverStalls()),
+                    Metric.of(
+                            "longest wait at a power cut, readable",
+                            "ms",
+                            plaintext.failoverStalls()),
                     Metric.of("... encrypted", "ms", encrypted.failoverStalls()));
         }
     }
@@ -88,7 +97,8 @@ final class EncryptionCost {
             progress.report(label + ": checkpoints");
             var initialTotals = CheckpointTotals.read(testbed);
             GuestLoadGenerator.measureLatencies(testbed.guestAddress(), Output.DIVERGING, duration);
-            costs.checkpointPauses().add(CheckpointTotals.since(initialTotals, testbed).averagePauseMillis());
+            costs.checkpointPauses()
+                    .add(CheckpointTotals.since(initialTotals, testbed).averagePauseMillis());
             progress.report(label + ": power cut");
             costs.failoverStalls().add(measureFailoverStall());
             testbed.leaveLockstep();
@@ -97,7 +107,8 @@ final class EncryptionCost {
     }
 
     private void awaitMirror() {
-        LockstepTestbed.await("the disk to be mirrored", () -> testbed.vmJson().path("secondary").isTextual());
+        LockstepTestbed.await(
+                "the disk to be mirrored", () -> testbed.vmJson().path("secondary").isTextual());
         RestartTestbed.sleep(SETTLE_TIME);
     }
 
@@ -120,14 +131,16 @@ final class EncryptionCost {
             writer.resetMaxLatency();
             var killedAt = System.nanoTime();
             testbed.lab().kill(oldPrimary);
-            LockstepTestbed.await("the other server to take over", () -> !testbed.primary().equals(oldPrimary));
+            LockstepTestbed.await(
+                    "the other server to take over", () -> !testbed.primary().equals(oldPrimary));
             RestartTestbed.sleep(SETTLE_TIME);
             writer.failure()
                     .ifPresent(reason -> {
                         throw new LabException(
                                 "%.0f ms after the power cut, the client lost its connection: %s"
                                         .formatted(
-                                                (System.nanoTime() - killedAt) / NANOS_PER_MILLI, reason));
+                                                (System.nanoTime() - killedAt) / NANOS_PER_MILLI,
+                                                reason));
                     });
             return writer.maxLatencyMillis();
         } finally {

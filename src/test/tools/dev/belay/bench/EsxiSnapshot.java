@@ -49,17 +49,27 @@ public enum EsxiSnapshot {
      * configuration (.vmx) that uses this disk.
      */
     public static Path writeBaseDescriptor(Path directory, long size) throws IOException {
-        return writeDescriptor(directory, "base", "vmfs", "parentCID=ffffffff", size, "base-flat.vmdk");
+        return writeDescriptor(
+                directory, "base", "vmfs", "parentCID=ffffffff", size, "base-flat.vmdk");
     }
 
     private static Path writeDescriptor(
-            Path directory, String name, String createType, String parentLines, long size, String dataFileName)
+            Path directory,
+            String name,
+            String createType,
+            String parentLines,
+            long size,
+            String dataFileName)
             throws IOException {
         Files.writeString(
                 directory.resolve(name + ".vmdk"),
                 "# Disk DescriptorFile\nversion=1\nCID=1\n%s\ncreateType=\"%s\"\nRW %d %s \"%s\"\n"
                         .formatted(
-                                parentLines, createType, size / SECTOR_BYTES, createType.toUpperCase(Locale.ROOT), dataFileName));
+                                parentLines,
+                                createType,
+                                size / SECTOR_BYTES,
+                                createType.toUpperCase(Locale.ROOT),
+                                dataFileName));
         return Files.writeString(
                 directory.resolve(name + ".vmx"),
                 "guestOS=debian12-64\nmemSize=128\nscsi0:0.present=TRUE\nscsi0:0.fileName=%s.vmdk\n"
@@ -69,6 +79,7 @@ public enum EsxiSnapshot {
     /**
      * Writes a snapshot as {@code <type>.vmdk} and {@code <type>-delta.vmdk}. Returns the path of a
      * new VM configuration (.vmx) that uses the snapshot.
+     *
      * @param parent the name of the parent's descriptor, without its extension
      * @param blocks the new content of each changed block, keyed by disk offset
      */
@@ -76,8 +87,11 @@ public enum EsxiSnapshot {
             throws IOException {
         boolean isSeSparse = this == SE_SPARSE;
         int tableCount = Math.toIntExact(Math.ceilDiv(size, (long) grainBytes * ENTRIES_PER_TABLE));
-        int tablesOffset = DIRECTORY_OFFSET + Math.ceilDiv(tableCount * entryBytes, SECTOR_BYTES) * SECTOR_BYTES;
-        int grainsOffset = Math.toIntExact(tablesOffset + (long) tableCount * ENTRIES_PER_TABLE * entryBytes);
+        int tablesOffset =
+                DIRECTORY_OFFSET
+                        + Math.ceilDiv(tableCount * entryBytes, SECTOR_BYTES) * SECTOR_BYTES;
+        int grainsOffset =
+                Math.toIntExact(tablesOffset + (long) tableCount * ENTRIES_PER_TABLE * entryBytes);
         var dataFileName = type + "-delta.vmdk";
         Files.deleteIfExists(directory.resolve(dataFileName));
         try (var file =
@@ -96,8 +110,10 @@ public enum EsxiSnapshot {
                         .putLong(8)
                         .putLong(64);
                 metadata.putLong(80, 1).putLong(SECTOR_BYTES, 0xcafecafeL);
-                metadata.putLong(128, DIRECTORY_OFFSET / SECTOR_BYTES).putLong(136, (tablesOffset - DIRECTORY_OFFSET) / SECTOR_BYTES);
-                metadata.putLong(144, tablesOffset / SECTOR_BYTES).putLong(192, grainsOffset / SECTOR_BYTES);
+                metadata.putLong(128, DIRECTORY_OFFSET / SECTOR_BYTES)
+                        .putLong(136, (tablesOffset - DIRECTORY_OFFSET) / SECTOR_BYTES);
+                metadata.putLong(144, tablesOffset / SECTOR_BYTES)
+                        .putLong(192, grainsOffset / SECTOR_BYTES);
             } else {
                 metadata.putInt(0x44574f43).putInt(1).putInt(3).putInt((int) (size / SECTOR_BYTES));
                 metadata.putInt(1).putInt(DIRECTORY_OFFSET / SECTOR_BYTES).putInt(tableCount);
@@ -108,21 +124,28 @@ public enum EsxiSnapshot {
                 int tableIndex = grainIndex / ENTRIES_PER_TABLE;
                 if (isSeSparse) {
                     boolean isAllZeros = Arrays.equals(block.getValue(), new byte[BLOCK_BYTES]);
-                    metadata.putLong(DIRECTORY_OFFSET + tableIndex * entryBytes, (1L << 60) | tableIndex);
+                    metadata.putLong(
+                            DIRECTORY_OFFSET + tableIndex * entryBytes, (1L << 60) | tableIndex);
                     metadata.putLong(
                             tablesOffset + grainIndex * entryBytes,
-                            isAllZeros ? 2L << 60 : (3L << 60) | ((nextBlock & 0xfff) << 48) | (nextBlock >> 12));
+                            isAllZeros
+                                    ? 2L << 60
+                                    : (3L << 60) | ((nextBlock & 0xfff) << 48) | (nextBlock >> 12));
                 } else {
                     metadata.putInt(
                             DIRECTORY_OFFSET + tableIndex * entryBytes,
-                            (tablesOffset + tableIndex * ENTRIES_PER_TABLE * entryBytes) / SECTOR_BYTES);
+                            (tablesOffset + tableIndex * ENTRIES_PER_TABLE * entryBytes)
+                                    / SECTOR_BYTES);
                     for (int k = 0; k < BLOCK_BYTES / grainBytes; k++) {
                         metadata.putInt(
                                 tablesOffset + (grainIndex + k) * entryBytes,
-                                (int) ((grainsOffset + nextBlock * BLOCK_BYTES) / SECTOR_BYTES) + k);
+                                (int) ((grainsOffset + nextBlock * BLOCK_BYTES) / SECTOR_BYTES)
+                                        + k);
                     }
                 }
-                file.write(ByteBuffer.wrap(block.getValue()), grainsOffset + nextBlock++ * BLOCK_BYTES);
+                file.write(
+                        ByteBuffer.wrap(block.getValue()),
+                        grainsOffset + nextBlock++ * BLOCK_BYTES);
             }
         }
         return writeDescriptor(

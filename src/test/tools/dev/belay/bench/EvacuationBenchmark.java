@@ -68,6 +68,9 @@ final class EvacuationBenchmark {
                 Metric.of(description + " -> the server is empty", "ms", evacuationTimes),
                 Metric.of("... longest wait on a connection held open", "ms", longestWaits),
                 Metric.of(
-                        "... replies wrong, lost or twice", "replies", List.of((double) wrongReplies), 0));
+                        "... replies wrong, lost or twice",
+                        "replies",
+                        List.of((double) wrongReplies),
+                        0));
     }
 }

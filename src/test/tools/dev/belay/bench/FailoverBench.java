@@ -1,7 +1,7 @@
 package dev.belay.bench;
 
-import dev.belay.lab.TimedProgress;
 import dev.belay.lab.LabException;
+import dev.belay.lab.TimedProgress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,18 +32,25 @@ final class FailoverBench implements Callable<Integer> {
                     new Benchmark("start", "lab up", HealthyClusterBenchmark::measureStartup),
                     new Benchmark("rest", "idle nodes", HealthyClusterBenchmark::measureIdle),
                     new Benchmark("qemu", "QEMU killed", ProcessCrashBenchmark::measureQemuCrash),
-                    new Benchmark("node", "node process killed", ProcessCrashBenchmark::measureNodeCrash),
+                    new Benchmark(
+                            "node", "node process killed", ProcessCrashBenchmark::measureNodeCrash),
                     new Benchmark("server", "power cut", ServerFailureBenchmark::measurePowerCut),
                     new Benchmark(
                             "server-fenced",
                             "power cut, with fence agent",
                             ServerFailureBenchmark::measurePowerCutWithFenceAgent),
-                    new Benchmark("processes", "all processes killed", ServerFailureBenchmark::measureProcessKill),
+                    new Benchmark(
+                            "processes",
+                            "all processes killed",
+                            ServerFailureBenchmark::measureProcessKill),
                     new Benchmark(
                             "processes-fenced",
                             "all processes killed, with fence agent",
                             ServerFailureBenchmark::measureProcessKillWithFenceAgent),
-                    new Benchmark("client", "power cut, seen by a client", ServerFailureBenchmark::measureClientDowntime),
+                    new Benchmark(
+                            "client",
+                            "power cut, seen by a client",
+                            ServerFailureBenchmark::measureClientDowntime),
                     lockstepBenchmark("lockstep", LockstepFault.QEMU_KILLED),
                     lockstepBenchmark("lockstep-processes", LockstepFault.ALL_PROCESSES_KILLED),
                     lockstepBenchmark("lockstep-server", LockstepFault.POWER_CUT),
@@ -53,14 +60,18 @@ final class FailoverBench implements Callable<Integer> {
                             LockstepFailoverBenchmark.onRaftLeader(LockstepFault.POWER_CUT)),
                     lockstepBenchmark("lockstep-cut", LockstepFault.NETWORK_PARTITION),
                     lockstepBenchmark("lockstep-pause", LockstepFault.SERVER_PAUSED),
-                    new Benchmark("component", "disk or uplink failure", ComponentFailureBenchmark::measure),
+                    new Benchmark(
+                            "component",
+                            "disk or uplink failure",
+                            ComponentFailureBenchmark::measure),
                     new Benchmark(
                             "mirrored-write",
                             "write latency with and without mirroring",
                             ComponentFailureBenchmark::measureMirroringOverhead),
                     new Benchmark("maintenance", "server evacuation", EvacuationBenchmark::measure),
                     new Benchmark("journal", "cluster log write", JournalBench::metrics),
-                    new Benchmark("load", "two busy cores", HealthyClusterBenchmark::measureUnderLoad));
+                    new Benchmark(
+                            "load", "two busy cores", HealthyClusterBenchmark::measureUnderLoad));
 
     @Option(
             names = "--runs",
@@ -89,7 +100,8 @@ final class FailoverBench implements Callable<Integer> {
     @Spec private CommandSpec spec = CommandSpec.create();
 
     private static Benchmark lockstepBenchmark(String name, LockstepFault fault) {
-        return new Benchmark(name, "in lockstep: " + fault.description(), LockstepFailoverBenchmark.of(fault));
+        return new Benchmark(
+                name, "in lockstep: " + fault.description(), LockstepFailoverBenchmark.of(fault));
     }
 
     @Override
@@ -99,7 +111,9 @@ final class FailoverBench implements Callable<Integer> {
                     spec.commandLine(), "--runs and --minutes must be at least 1");
         }
         var selected = selectedBenchmarks();
-        var plan = new Benchmark.Plan(runs, Duration.ofMinutes(loadMinutes), new TimedProgress(System.err));
+        var plan =
+                new Benchmark.Plan(
+                        runs, Duration.ofMinutes(loadMinutes), new TimedProgress(System.err));
         var metrics = new ArrayList<Metric>();
         var failed = false;
         for (var benchmark : selected) {
@@ -127,7 +141,8 @@ final class FailoverBench implements Callable<Integer> {
             }
         }
         return BENCHMARKS.stream()
-                .filter(benchmark -> selectedNames.isEmpty() || selectedNames.contains(benchmark.name()))
+                .filter(benchmark ->
+                        selectedNames.isEmpty() || selectedNames.contains(benchmark.name()))
                 .toList();
     }
 }

@@ -129,7 +129,8 @@ final class GuestLoadGenerator {
             var startNanos = System.nanoTime();
             var repliesDuringWarmUp = replies.get();
             RestartTestbed.sleep(Duration.ofNanos(Math.max(0, endNanos - System.nanoTime())));
-            var rate = (replies.get() - repliesDuringWarmUp) * 1e9 / (System.nanoTime() - startNanos);
+            var rate =
+                    (replies.get() - repliesDuringWarmUp) * 1e9 / (System.nanoTime() - startNanos);
             for (var client : clients) {
                 client.get();
             }

@@ -30,13 +30,16 @@ final class HealthyClusterBenchmark {
             testbed.awaitStable();
             RestartTestbed.sleep(SETTLE_TIME);
             var jvmPids = jvmPids(testbed.lab());
-            var initialCpuSeconds = jvmPids.stream().map(HealthyClusterBenchmark::cpuSeconds).toList();
-            plan.progress().report("measuring idle nodes for " + SAMPLE_DURATION.toSeconds() + " s");
+            var initialCpuSeconds =
+                    jvmPids.stream().map(HealthyClusterBenchmark::cpuSeconds).toList();
+            plan.progress()
+                    .report("measuring idle nodes for " + SAMPLE_DURATION.toSeconds() + " s");
             var startNanos = System.nanoTime();
             RestartTestbed.sleep(SAMPLE_DURATION);
             var seconds = (System.nanoTime() - startNanos) / 1e9;
             for (int i = 0; i < jvmPids.size(); i++) {
-                cpuPercent.add(100 * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i)) / seconds);
+                cpuPercent.add(
+                        100 * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i)) / seconds);
                 memoryMib.add(residentMib(jvmPids.get(i)));
             }
         }
@@ -96,7 +99,9 @@ final class HealthyClusterBenchmark {
                     plan.progress()
                             .report(
                                     "%d cores are busy; fenced so far: %d"
-                                            .formatted(BUSY_LOOP_COUNT, countFencings(testbed.lab(), fromOffset)));
+                                            .formatted(
+                                                    BUSY_LOOP_COUNT,
+                                                    countFencings(testbed.lab(), fromOffset)));
                 }
             } finally {
                 busyLoops.forEach(Process::destroyForcibly);
@@ -170,6 +175,7 @@ final class HealthyClusterBenchmark {
             }
             plan.progress().report("lab up: %.0f ms".formatted(startupMillis.getLast()));
         }
-        return List.of(Metric.of("lab up: three nodes joined, journal ready", "ms", startupMillis, 8000));
+        return List.of(
+                Metric.of("lab up: three nodes joined, journal ready", "ms", startupMillis, 8000));
     }
 }

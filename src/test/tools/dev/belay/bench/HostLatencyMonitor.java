@@ -30,6 +30,7 @@ final class HostLatencyMonitor implements AutoCloseable {
 
     /**
      * The host's latency over a period.
+     *
      * @param fsync the median fsync latency
      * @param longestWait the longest wait for a CPU or the disk
      */
@@ -65,7 +66,11 @@ final class HostLatencyMonitor implements AutoCloseable {
                 file.write(bytes.rewind(), 0);
                 file.force(true);
                 long fsyncEnd = System.nanoTime();
-                samples.add(new Sample(fsyncEnd, sleepEnd - sleepStart - SAMPLE_INTERVAL.toNanos(), fsyncEnd - sleepEnd));
+                samples.add(
+                        new Sample(
+                                fsyncEnd,
+                                sleepEnd - sleepStart - SAMPLE_INTERVAL.toNanos(),
+                                fsyncEnd - sleepEnd));
             } catch (InterruptedException e) {
                 return;
             } catch (IOException e) {
@@ -85,7 +90,9 @@ final class HostLatencyMonitor implements AutoCloseable {
         });
         var samplesInPeriod =
                 samples.stream()
-                        .filter(sample -> sample.endNanos() > startNanos && sample.endNanos() - sample.fsyncNanos() < endNanos)
+                        .filter(sample ->
+                                sample.endNanos() > startNanos
+                                        && sample.endNanos() - sample.fsyncNanos() < endNanos)
                         .toList();
         if (samplesInPeriod.isEmpty()) {
             // No sample completed, so the host was stalled throughout.
@@ -98,7 +105,9 @@ final class HostLatencyMonitor implements AutoCloseable {
                         .mapToLong(sample -> Math.max(sample.oversleepNanos(), sample.fsyncNanos()))
                         .max()
                         .orElseThrow();
-        return new Latency(Duration.ofNanos(fsyncs.get(fsyncs.size() / 2)), Duration.ofNanos(longestWaitNanos));
+        return new Latency(
+                Duration.ofNanos(fsyncs.get(fsyncs.size() / 2)),
+                Duration.ofNanos(longestWaitNanos));
     }
 
     @Override

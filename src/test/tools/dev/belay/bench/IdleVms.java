@@ -48,7 +48,8 @@ record IdleVms(Lab lab) {
 
     private void await(int count, String description, Predicate<JsonNode> condition) {
         if (!Await.until(TIMEOUT, POLL_MILLIS, () -> countMatching(condition) == count)) {
-            throw new LabException("timed out waiting for %d VMs to %s".formatted(count, description));
+            throw new LabException(
+                    "timed out waiting for %d VMs to %s".formatted(count, description));
         }
     }
 

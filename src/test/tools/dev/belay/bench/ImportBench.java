@@ -59,7 +59,9 @@ final class ImportBench implements Callable<Integer> {
                 writeRaw(exportDirectory.resolve("base-flat.vmdk"));
                 System.out.println(
                         SnapshotImportBench.run(
-                                exportDirectory, runs, (vmx, name) -> timeImport(lab, server, vmx, name)));
+                                exportDirectory,
+                                runs,
+                                (vmx, name) -> timeImport(lab, server, vmx, name)));
                 return 0;
             }
             System.err.printf("writing a VHDX with %d GiB of data%n", gib);

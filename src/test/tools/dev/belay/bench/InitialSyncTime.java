@@ -33,11 +33,13 @@ record InitialSyncTime(double denseSeconds, double holesSeconds) {
             progress.report("mirroring a dense disk");
             double denseSeconds = measureSyncSeconds(lab, "dense", BLOCK_BYTES);
             progress.report("mirroring a disk with %d holes".formatted(HOLE_COUNT));
-            return new InitialSyncTime(denseSeconds, measureSyncSeconds(lab, "holes", 2 * BLOCK_BYTES));
+            return new InitialSyncTime(
+                    denseSeconds, measureSyncSeconds(lab, "holes", 2 * BLOCK_BYTES));
         }
     }
 
-    private static double measureSyncSeconds(Lab lab, String vm, int strideBytes) throws IOException {
+    private static double measureSyncSeconds(Lab lab, String vm, int strideBytes)
+            throws IOException {
         var vms = new IdleVms(lab);
         var primary = lab.servers().getFirst();
         var mirror = lab.servers().getLast();

@@ -2,9 +2,9 @@ package dev.belay.bench;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.lab.LabException;
-import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.persistence.raft.JournalSetup;
 import dev.belay.persistence.raft.RaftJournal;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -56,6 +56,7 @@ public final class JournalBench {
 
     /**
      * The results of one run.
+     *
      * @param writes the latencies of sequential writes submitted on a follower
      * @param fsync the latencies of appending the same number of bytes to a file and syncing it
      */
@@ -76,7 +77,8 @@ public final class JournalBench {
     }
 
     private static Metric metric(String label, Latencies latencies) {
-        return Metric.of(label, "ms", latencies.samples().stream().map(JournalBench::millis).toList());
+        return Metric.of(
+                label, "ms", latencies.samples().stream().map(JournalBench::millis).toList());
     }
 
     /** Runs the benchmark in a temporary directory. This takes about half a minute. */
@@ -101,7 +103,11 @@ public final class JournalBench {
                                 JournalSettings.of(name, addresses, directory.resolve(name)),
                                 reason -> System.err.println(name + " stopped: " + reason)));
             }
-            return new Report(addresses.size(), MEASURED_EVENTS, measureWrites(awaitFollower(journals)), fsync);
+            return new Report(
+                    addresses.size(),
+                    MEASURED_EVENTS,
+                    measureWrites(awaitFollower(journals)),
+                    fsync);
         } finally {
             journals.forEach(RaftJournal::close);
         }
@@ -146,7 +152,9 @@ public final class JournalBench {
         @Override
         public CommandHandler<PersistEvent, String, Integer> commandHandler() {
             return (_, command) ->
-                    Effect().persist(command.event()).thenReply(command.replyTo(), _ -> Done.done());
+                    Effect()
+                            .persist(command.event())
+                            .thenReply(command.replyTo(), _ -> Done.done());
         }
 
         @Override

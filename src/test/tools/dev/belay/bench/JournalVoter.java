@@ -2,8 +2,8 @@ package dev.belay.bench;
 
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
-import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.persistence.raft.RaftJournal;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -16,7 +16,8 @@ import java.util.stream.Collectors;
 
 /**
  * A process that runs a single Raft voter for {@link ElectionStalls}. It renews a lease ten times a
- * second and continuously writes small log entries. For each request, it prints a line of this form:
+ * second and continuously writes small log entries. For each request, it prints a line of this
+ * form:
  *
  * <pre>
  *   renewed|wrote &lt;System.nanoTime() of the request&gt; &lt;latency in ns&gt; ok|failed
@@ -98,7 +99,10 @@ public final class JournalVoter {
         return result.handle((_, failure) -> {
             System.out.printf(
                     "%s %d %d %s%n",
-                    operation, sentAt, System.nanoTime() - sentAt, failure == null ? "ok" : "failed");
+                    operation,
+                    sentAt,
+                    System.nanoTime() - sentAt,
+                    failure == null ? "ok" : "failed");
             return null;
         });
     }

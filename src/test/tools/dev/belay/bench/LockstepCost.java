@@ -1,8 +1,8 @@
 package dev.belay.bench;
 
+import dev.belay.bench.GuestLoadGenerator.Output;
 import dev.belay.bench.LockstepCostReport.Row;
 import dev.belay.bench.LockstepCostReport.Sample;
-import dev.belay.bench.GuestLoadGenerator.Output;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
@@ -31,6 +31,7 @@ final class LockstepCost {
 
     /**
      * A checkpoint interval.
+     *
      * @param fixedDelay the interval, or empty if Belay tunes it automatically (labeled "governed")
      */
     record Interval(Optional<Duration> fixedDelay) {
@@ -40,7 +41,8 @@ final class LockstepCost {
 
         /** Returns settings that pin the interval by making its minimum and maximum equal. */
         private String settings() {
-            return fixedDelay.map(delay ->
+            return fixedDelay
+                    .map(delay ->
                             """
 
                             belay.lockstep {
@@ -56,10 +58,15 @@ final class LockstepCost {
 
     /**
      * The parameters of a benchmark run.
+     *
      * @param duration the duration of a single measurement; each checkpoint interval needs eight
-     * measurements
+     *     measurements
      */
-    record Plan(int runs, Duration duration, List<Interval> intervals, LabOptions.ProgressListener progress) {}
+    record Plan(
+            int runs,
+            Duration duration,
+            List<Interval> intervals,
+            LabOptions.ProgressListener progress) {}
 
     private record NodeConfig(String originalText, Interval interval) {}
 
@@ -99,11 +106,13 @@ final class LockstepCost {
             LockstepTestbed.await(
                     "the guest",
                     () ->
-                            !GuestLoadGenerator.measureLatencies(BareColo.GUEST_ADDRESS, Output.IDENTICAL, WARM_UP)
+                            !GuestLoadGenerator.measureLatencies(
+                                            BareColo.GUEST_ADDRESS, Output.IDENTICAL, WARM_UP)
                                     .isEmpty());
             var standaloneSamples = new EnumMap<Output, Sample>(Output.class);
             for (var output : Output.values()) {
-                standaloneSamples.put(output, sample(BareColo.GUEST_ADDRESS, output, plan.duration()));
+                standaloneSamples.put(
+                        output, sample(BareColo.GUEST_ADDRESS, output, plan.duration()));
             }
             bareQemu.enterLockstep();
             for (var output : Output.values()) {
@@ -139,20 +148,26 @@ final class LockstepCost {
             }
         } catch (IOException | RuntimeException e) {
             failureCount++;
-            var interval = remainingIntervals.isEmpty() ? "cleanup" : remainingIntervals.removeFirst().label();
+            var interval =
+                    remainingIntervals.isEmpty()
+                            ? "cleanup"
+                            : remainingIntervals.removeFirst().label();
             plan.progress().report("%s FAILED: %s".formatted(interval, e));
         }
     }
 
-    private List<Row> measureInterval(LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configs)
+    private List<Row> measureInterval(
+            LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configs)
             throws IOException {
         plan.progress().report("checkpoints: " + interval.label());
         applyInterval(testbed, interval, configs);
         testbed.enterLockstep();
-        LockstepTestbed.await("lockstep statistics", () -> testbed.vmJson().path("lockstep").isObject());
+        LockstepTestbed.await(
+                "lockstep statistics", () -> testbed.vmJson().path("lockstep").isObject());
         RestartTestbed.sleep(SETTLE_TIME);
         if (interval.fixedDelay().isEmpty()) {
-            GuestLoadGenerator.measureLatencies(testbed.guestAddress(), Output.IDENTICAL, TUNING_TIME);
+            GuestLoadGenerator.measureLatencies(
+                    testbed.guestAddress(), Output.IDENTICAL, TUNING_TIME);
         }
         var lockstepSamples = new EnumMap<Output, Sample>(Output.class);
         var checkpoints = new EnumMap<Output, CheckpointTotals>(Output.class);
@@ -196,12 +211,15 @@ final class LockstepCost {
      * Sets the interval on the VM's server. This restarts the node process, because it reads its
      * settings only at startup.
      */
-    private void applyInterval(LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configs) throws IOException {
+    private void applyInterval(
+            LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configs)
+            throws IOException {
         var server = testbed.primary();
         var configFile = testbed.lab().config(server);
         var currentConfig = configs.get(server);
         if (currentConfig == null) {
-            currentConfig = new NodeConfig(Files.readString(configFile), new Interval(Optional.empty()));
+            currentConfig =
+                    new NodeConfig(Files.readString(configFile), new Interval(Optional.empty()));
         }
         configs.put(server, new NodeConfig(currentConfig.originalText(), interval));
         if (currentConfig.interval().equals(interval)) {

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 /**
  * Formats the results of {@link LockstepCost} as a table or as JSON. The output labels each result
  * with a protection level: SYSTEM for lockstep, and RESTART for a VM that runs on one server.
+ *
  * @param failures the number of checkpoint intervals that could not be measured
  */
 record LockstepCostReport(List<Row> rows, int failures) {
@@ -27,17 +28,24 @@ record LockstepCostReport(List<Row> rows, int failures) {
 
     /**
      * Measurements taken by clients.
+     *
      * @param latencies the latency of each reply, in milliseconds
      * @param perSecond the throughput of each run, in replies per second
      */
     record Sample(List<Double> latencies, List<Double> perSecond) {
         private Sample merge(Sample other) {
-            return new Sample(concat(latencies, other.latencies), concat(perSecond, other.perSecond));
+            return new Sample(
+                    concat(latencies, other.latencies), concat(perSecond, other.perSecond));
         }
     }
 
     /** The results for one checkpoint interval and one kind of guest output. */
-    record Row(Output output, String interval, Sample standalone, Sample lockstep, CheckpointTotals checkpoints) {
+    record Row(
+            Output output,
+            String interval,
+            Sample standalone,
+            Sample lockstep,
+            CheckpointTotals checkpoints) {
         private Row merge(Row other) {
             return new Row(
                     output,
@@ -65,9 +73,14 @@ record LockstepCostReport(List<Row> rows, int failures) {
                             : interval,
                     formatComparison(standaloneLatency.median(), lockstepLatency.median()) + " ms",
                     standaloneLatency.p99().isPresent() && lockstepLatency.p99().isPresent()
-                            ? formatComparison(standaloneLatency.p99().getAsDouble(), lockstepLatency.p99().getAsDouble()) + " ms"
+                            ? formatComparison(
+                                            standaloneLatency.p99().getAsDouble(),
+                                            lockstepLatency.p99().getAsDouble())
+                                    + " ms"
                             : "-",
-                    formatComparison(Metric.median(standalone.perSecond()), Metric.median(lockstep.perSecond())),
+                    formatComparison(
+                            Metric.median(standalone.perSecond()),
+                            Metric.median(lockstep.perSecond())),
                     ColumnFormatter.formatNumber(checkpoints.perSecond()),
                     ColumnFormatter.formatNumber(checkpoints.averagePauseMillis()) + " ms",
                     checkpoints.formatEarlyCount());
@@ -75,7 +88,8 @@ record LockstepCostReport(List<Row> rows, int failures) {
 
         private Metric latency(String level, Sample sample) {
             return Metric.of(
-                    "%s output, checkpoints %s, %s: a reply".formatted(outputLabel(), interval, level),
+                    "%s output, checkpoints %s, %s: a reply"
+                            .formatted(outputLabel(), interval, level),
                     "ms",
                     sample.latencies());
         }
@@ -86,8 +100,10 @@ record LockstepCostReport(List<Row> rows, int failures) {
                     latency("SYSTEM", lockstep),
                     Metric.of("... RESTART: replies a second", "replies/s", standalone.perSecond()),
                     Metric.of("... SYSTEM: replies a second", "replies/s", lockstep.perSecond()),
-                    singleValue("... checkpoints a second", "checkpoints/s", checkpoints.perSecond()),
-                    singleValue("... their pause, on average", "ms", checkpoints.averagePauseMillis()),
+                    singleValue(
+                            "... checkpoints a second", "checkpoints/s", checkpoints.perSecond()),
+                    singleValue(
+                            "... their pause, on average", "ms", checkpoints.averagePauseMillis()),
                     singleValue("... of them early", "checkpoints", checkpoints.earlyCount()),
                     singleValue("... the delay at the end", "ms", checkpoints.intervalMillis()));
         }
@@ -121,7 +137,9 @@ record LockstepCostReport(List<Row> rows, int failures) {
                 .formatted(
                         ColumnFormatter.formatNumber(baseline),
                         ColumnFormatter.formatNumber(measured),
-                        baseline == 0 ? "-" : ColumnFormatter.formatNumber(measured / baseline) + "x");
+                        baseline == 0
+                                ? "-"
+                                : ColumnFormatter.formatNumber(measured / baseline) + "x");
     }
 
     private static List<Double> concat(List<Double> first, List<Double> second) {

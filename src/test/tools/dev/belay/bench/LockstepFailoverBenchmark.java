@@ -46,10 +46,11 @@ final class LockstepFailoverBenchmark {
     /**
      * The durations measured in one failover, in milliseconds. {@link LockstepFault.Targets}
      * describes the first three.
+     *
      * @param resync the time to restore lockstep
      * @param resyncStall a client's longest wait while lockstep is restored
      * @param decisionMillis how long the cluster took to decide on the failover, or empty if the
-     * deciding node failed too
+     *     deciding node failed too
      */
     private record Run(
             double takeover,
@@ -59,7 +60,8 @@ final class LockstepFailoverBenchmark {
             double resyncStall,
             OptionalDouble decisionMillis) {}
 
-    private LockstepFailoverBenchmark(Benchmark.Plan plan, LockstepFault fault, boolean primaryIsLeader) {
+    private LockstepFailoverBenchmark(
+            Benchmark.Plan plan, LockstepFault fault, boolean primaryIsLeader) {
         this.plan = plan;
         this.fault = fault;
         this.primaryIsLeader = primaryIsLeader;
@@ -80,24 +82,37 @@ final class LockstepFailoverBenchmark {
             throw new LabException("no run succeeded");
         }
         var description = fault.description() + (primaryIsLeader ? ", it led the journal" : "");
-        var targets = primaryIsLeader ? fault.targets().plus(ELECTION_ALLOWANCE_MILLIS) : fault.targets();
+        var targets =
+                primaryIsLeader ? fault.targets().plus(ELECTION_ALLOWANCE_MILLIS) : fault.targets();
         return List.of(
                 metric(description + " -> other's output open", Run::takeover, targets.takeover())
                         .withP99Target(targets.takeoverP99()),
-                metric("... a fresh connection is answered", Run::newConnection, targets.newConnection()),
-                metric("... longest wait on a connection held open", Run::openConnection, targets.openConnection()),
+                metric(
+                        "... a fresh connection is answered",
+                        Run::newConnection,
+                        targets.newConnection()),
+                metric(
+                        "... longest wait on a connection held open",
+                        Run::openConnection,
+                        targets.openConnection()),
                 metric(
                         fault.affectsWholeServer()
                                 ? "... its server ready again -> in lockstep again"
                                 : "... output open -> in lockstep again",
                         Run::resync,
                         RESYNC_TARGET_MILLIS),
-                metric("... longest wait on it meanwhile", Run::resyncStall, RESYNC_STALL_TARGET_MILLIS),
-                errorCount("replies wrong, lost or twice, of " + replyCount, "replies", wrongReplies),
+                metric(
+                        "... longest wait on it meanwhile",
+                        Run::resyncStall,
+                        RESYNC_STALL_TARGET_MILLIS),
+                errorCount(
+                        "replies wrong, lost or twice, of " + replyCount, "replies", wrongReplies),
                 errorCount(
                         "acknowledged disk lines lost, of "
                                 + diskLineCounts.acknowledged()
-                                + (uncheckedLines == 0 ? "" : " (not checked: " + uncheckedLines + ")"),
+                                + (uncheckedLines == 0
+                                        ? ""
+                                        : " (not checked: " + uncheckedLines + ")"),
                         "lines",
                         diskLineCounts.lost()),
                 errorCount(
@@ -113,7 +128,8 @@ final class LockstepFailoverBenchmark {
                                 .toList(),
                         2 * Metric.median(fsyncMillis) + 5),
                 Metric.of("... beside it: a bare fsync on this disk", "ms", fsyncMillis),
-                errorCount("runs that failed, of " + (runs.size() + failedRuns), "runs", failedRuns));
+                errorCount(
+                        "runs that failed, of " + (runs.size() + failedRuns), "runs", failedRuns));
     }
 
     private Metric metric(String description, Function<Run, Double> value, double target) {
@@ -126,7 +142,8 @@ final class LockstepFailoverBenchmark {
 
     private void measure() {
         int consecutiveFailures = 0;
-        while (runs.size() + failedRuns < plan.runs() && consecutiveFailures < MAX_CONSECUTIVE_FAILURES) {
+        while (runs.size() + failedRuns < plan.runs()
+                && consecutiveFailures < MAX_CONSECUTIVE_FAILURES) {
             consecutiveFailures = measureUntilFailure() ? 0 : consecutiveFailures + 1;
         }
         if (consecutiveFailures == MAX_CONSECUTIVE_FAILURES) {
@@ -171,7 +188,8 @@ final class LockstepFailoverBenchmark {
             } finally {
                 var statistics = client.stats();
                 replyCount += statistics.replies();
-                wrongReplies += statistics.wrongReplies() + (statistics.failure().isPresent() ? 1 : 0);
+                wrongReplies +=
+                        statistics.wrongReplies() + (statistics.failure().isPresent() ? 1 : 0);
             }
         }
     }
@@ -207,7 +225,8 @@ final class LockstepFailoverBenchmark {
                 testbed.makePrimaryRaftLeader();
             } else {
                 LockstepTestbed.await(
-                        "another node to become the Raft leader", () -> !testbed.isPrimaryRaftLeader());
+                        "another node to become the Raft leader",
+                        () -> !testbed.isPrimaryRaftLeader());
             }
             RestartTestbed.sleep(SETTLE_TIME);
             if (testbed.isInLockstep() && testbed.isPrimaryRaftLeader() == primaryIsLeader) {
@@ -219,20 +238,25 @@ final class LockstepFailoverBenchmark {
                         .formatted(primaryIsLeader ? "on its server" : "elsewhere"));
     }
 
-    private Run measureFailover(LockstepTestbed testbed, SteadyClient client, DiskWriteClient writer) {
+    private Run measureFailover(
+            LockstepTestbed testbed, SteadyClient client, DiskWriteClient writer) {
         var primary = awaitStablePrimary(testbed);
         var failoversBefore = testbed.vmJson().path("failovers").asInt();
         Instant faultTime;
         double newConnection;
         try (var prober = new ConnectionProber(testbed.guestAddress())) {
-            LockstepTestbed.await("replies on new connections", () -> prober.replyCount() > WARM_UP_CONNECTIONS);
+            LockstepTestbed.await(
+                    "replies on new connections", () -> prober.replyCount() > WARM_UP_CONNECTIONS);
             client.resetLongestWait();
             faultTime = fault.inject(testbed, primary);
             var injectedNanos = System.nanoTime();
             var startNanos = injectedNanos - Duration.between(faultTime, Instant.now()).toNanos();
             LockstepTestbed.await(
-                    "a reply on a new connection", () -> prober.recoveryTime(startNanos, injectedNanos).isPresent());
-            newConnection = (prober.recoveryTime(startNanos, injectedNanos).orElseThrow() - startNanos) / 1e6;
+                    "a reply on a new connection",
+                    () -> prober.recoveryTime(startNanos, injectedNanos).isPresent());
+            newConnection =
+                    (prober.recoveryTime(startNanos, injectedNanos).orElseThrow() - startNanos)
+                            / 1e6;
         }
         var openConnection = client.awaitSettledStats().longestWait().toNanos() / 1e6;
         LockstepTestbed.await(
@@ -257,10 +281,18 @@ final class LockstepFailoverBenchmark {
                     "the client lost its connection or got an incorrect reply: " + statistics);
         }
         if (writer.failure().isPresent()) {
-            throw new LabException("the disk writer lost its connection: " + writer.failure().get());
+            throw new LabException(
+                    "the disk writer lost its connection: " + writer.failure().get());
         }
         var resyncStall = statistics.longestWait().toNanos() / 1e6;
-        var run = new Run(millisBetween(faultTime, servingTime), newConnection, openConnection, resync, resyncStall, decisionMillis(report));
+        var run =
+                new Run(
+                        millisBetween(faultTime, servingTime),
+                        newConnection,
+                        openConnection,
+                        resync,
+                        resyncStall,
+                        decisionMillis(report));
         logRun(primary, run, faultTime, report);
         return run;
     }
@@ -274,9 +306,11 @@ final class LockstepFailoverBenchmark {
             return NodeLog.findServingTime(logLines, RestartTestbed.VM, since)
                     .orElseThrow(() ->
                             new LabException(
-                                    newPrimary + " did not log when the VM started serving clients"));
+                                    newPrimary
+                                            + " did not log when the VM started serving clients"));
         } catch (IOException | UncheckedIOException e) {
-            throw new LabException("cannot read the log of " + newPrimary + ": " + e.getMessage(), e);
+            throw new LabException(
+                    "cannot read the log of " + newPrimary + ": " + e.getMessage(), e);
         }
     }
 
@@ -317,7 +351,9 @@ final class LockstepFailoverBenchmark {
 
     private static OptionalDouble decisionMillis(JsonNode report) {
         var duration = findStep(report, DECISION_STEP).path("tookMs");
-        return duration.isNumber() ? OptionalDouble.of(duration.asDouble()) : OptionalDouble.empty();
+        return duration.isNumber()
+                ? OptionalDouble.of(duration.asDouble())
+                : OptionalDouble.empty();
     }
 
     /** Returns a missing JSON node if no step matches. */

@@ -19,7 +19,8 @@ enum LockstepFault {
         }
     },
     /** The server's kernel keeps running and refuses connections. */
-    ALL_PROCESSES_KILLED("all processes of the primary's server killed", Targets.DETECTED_IMMEDIATELY) {
+    ALL_PROCESSES_KILLED(
+            "all processes of the primary's server killed", Targets.DETECTED_IMMEDIATELY) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             return testbed.lab().killProcesses(primary);
@@ -64,22 +65,33 @@ enum LockstepFault {
 
     /**
      * Performance targets, as upper limits in milliseconds.
+     *
      * @param takeover the median time until the secondary serves clients
      * @param newConnection the median time until a new connection gets a reply
      * @param openConnection the median of each run's longest wait on an existing connection
      * @param takeoverP99 the 99th percentile of the takeover time
      */
-    record Targets(double takeover, double newConnection, double openConnection, OptionalDouble takeoverP99) {
+    record Targets(
+            double takeover,
+            double newConnection,
+            double openConnection,
+            OptionalDouble takeoverP99) {
         /**
          * The targets for faults that close connections, so that no timeout is needed to detect
          * them.
          */
-        private static final Targets DETECTED_IMMEDIATELY = new Targets(60, 100, 260, OptionalDouble.of(200));
+        private static final Targets DETECTED_IMMEDIATELY =
+                new Targets(60, 100, 260, OptionalDouble.of(200));
 
-        private static final Targets DETECTED_BY_TIMEOUT = new Targets(1000, 1000, 1000, OptionalDouble.empty());
+        private static final Targets DETECTED_BY_TIMEOUT =
+                new Targets(1000, 1000, 1000, OptionalDouble.empty());
 
         Targets plus(double extraMillis) {
-            return new Targets(takeover + extraMillis, newConnection + extraMillis, openConnection + extraMillis, OptionalDouble.empty());
+            return new Targets(
+                    takeover + extraMillis,
+                    newConnection + extraMillis,
+                    openConnection + extraMillis,
+                    OptionalDouble.empty());
         }
     }
 

@@ -35,16 +35,22 @@ final class LockstepTestbed implements AutoCloseable {
         return start(level, TestVm.Disk.MIRRORED, progress);
     }
 
-    static LockstepTestbed start(String level, TestVm.Disk disk, LabOptions.ProgressListener progress) {
+    static LockstepTestbed start(
+            String level, TestVm.Disk disk, LabOptions.ProgressListener progress) {
         progress.report("starting a lab and a VM with disk kind " + disk);
-        var vm = TestVm.of(RestartTestbed.VM).withLevel(level).withDisk(disk).withBootTimeout(TIMEOUT);
+        var vm =
+                TestVm.of(RestartTestbed.VM)
+                        .withLevel(level)
+                        .withDisk(disk)
+                        .withBootTimeout(TIMEOUT);
         return start(lab -> lab.createVm(vm).address());
     }
 
     /**
      * Starts a cluster with a custom VM.
+     *
      * @param vm a function that creates a VM named {@link RestartTestbed#VM} and returns its IP
-     * address
+     *     address
      */
     static LockstepTestbed start(Function<Lab, String> vm) {
         var lab = Lab.up(RestartTestbed.options());

@@ -7,10 +7,15 @@ import java.util.OptionalDouble;
 /**
  * A quantity that a benchmark has measured. The optional targets are upper limits; a metric without
  * targets is reported but cannot fail.
+ *
  * @param values one value per run
  */
 public record Metric(
-        String description, String unit, List<Double> values, OptionalDouble medianTarget, OptionalDouble p99Target) {
+        String description,
+        String unit,
+        List<Double> values,
+        OptionalDouble medianTarget,
+        OptionalDouble p99Target) {
     static final int MIN_SAMPLES_TO_REPORT_P99 = 20;
 
     static final int MIN_SAMPLES_TO_CHECK_P99 = 50;
@@ -20,11 +25,13 @@ public record Metric(
     }
 
     static Metric of(String description, String unit, List<Double> values) {
-        return new Metric(description, unit, values, OptionalDouble.empty(), OptionalDouble.empty());
+        return new Metric(
+                description, unit, values, OptionalDouble.empty(), OptionalDouble.empty());
     }
 
     static Metric of(String description, String unit, List<Double> values, double medianTarget) {
-        return new Metric(description, unit, values, OptionalDouble.of(medianTarget), OptionalDouble.empty());
+        return new Metric(
+                description, unit, values, OptionalDouble.of(medianTarget), OptionalDouble.empty());
     }
 
     Metric withP99Target(OptionalDouble target) {
@@ -38,7 +45,9 @@ public record Metric(
     static double median(List<Double> values) {
         var sorted = values.stream().sorted().toList();
         var upperMiddle = sorted.get(sorted.size() / 2);
-        return sorted.size() % 2 == 1 ? upperMiddle : (sorted.get(sorted.size() / 2 - 1) + upperMiddle) / 2;
+        return sorted.size() % 2 == 1
+                ? upperMiddle
+                : (sorted.get(sorted.size() / 2 - 1) + upperMiddle) / 2;
     }
 
     /**

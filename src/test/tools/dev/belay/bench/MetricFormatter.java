@@ -19,7 +19,8 @@ final class MetricFormatter {
     static String table(List<Metric> metrics) {
         var text = new StringBuilder();
         text.append(
-                ROW_FORMAT.formatted(
+                ROW_FORMAT
+                        .formatted(
                                 "MEASUREMENT",
                                 "MEDIAN",
                                 "P99",
@@ -73,7 +74,10 @@ final class MetricFormatter {
     static String json(List<Metric> metrics) {
         var entries = JSON.createArrayNode();
         for (var metric : metrics) {
-            var entry = entries.addObject().put("what", metric.description()).put("unit", metric.unit());
+            var entry =
+                    entries.addObject()
+                            .put("what", metric.description())
+                            .put("unit", metric.unit());
             entry.put("n", metric.values().size());
             if (!metric.values().isEmpty()) {
                 entry.put("median", round(metric.median()));

@@ -66,7 +66,8 @@ final class ProcessCrashBenchmark {
                 var remaining = OBSERVATION_TIME.minusNanos(System.nanoTime() - killedAt);
                 RestartTestbed.sleep(remaining.isNegative() ? Duration.ZERO : remaining);
                 var isUndisturbed =
-                        testbed.lab().qemus(RestartTestbed.VM).equals(List.of(qemu)) && testbed.epoch() == epoch;
+                        testbed.lab().qemus(RestartTestbed.VM).equals(List.of(qemu))
+                                && testbed.epoch() == epoch;
                 disturbedCount += isUndisturbed ? 0 : 1;
                 plan.progress()
                         .report(

@@ -158,7 +158,8 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     void await(String description, BooleanSupplier condition) {
-        awaitValue(description, () -> condition.getAsBoolean() ? Optional.of(true) : Optional.empty());
+        awaitValue(
+                description, () -> condition.getAsBoolean() ? Optional.of(true) : Optional.empty());
     }
 
     private static <T> T awaitValue(String description, Supplier<Optional<T>> poll) {
@@ -177,7 +178,12 @@ final class RestartTestbed implements AutoCloseable {
             sleep(POLL_INTERVAL);
         }
         throw new LabException(
-                "timed out waiting for " + description + " after " + TIMEOUT.toSeconds() + " s" + lastError);
+                "timed out waiting for "
+                        + description
+                        + " after "
+                        + TIMEOUT.toSeconds()
+                        + " s"
+                        + lastError);
     }
 
     static void sleep(Duration duration) {

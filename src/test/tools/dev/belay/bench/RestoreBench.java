@@ -56,13 +56,15 @@ final class RestoreBench implements Callable<Integer> {
             var disk = diskCopyDirectory.resolve("source/root.raw");
             System.err.println("backing up 1 GiB of data");
             fill(disk);
-            Runnable backUp = () -> runBelay(lab, "vm", "backup", "source", "--to", target.toString());
+            Runnable backUp =
+                    () -> runBelay(lab, "vm", "backup", "source", "--to", target.toString());
             double fullSeconds = ImportBench.measureSeconds(backUp);
             var backup = BackupDirectory.listIn(target).getFirst().path();
             double incrementalSeconds = ImportBench.measureSeconds(backUp);
             System.out.printf(
                     "1 GiB of data: full backup: %s s, increment without changes: %s s%n",
-                    ColumnFormatter.formatNumber(fullSeconds), ColumnFormatter.formatNumber(incrementalSeconds));
+                    ColumnFormatter.formatNumber(fullSeconds),
+                    ColumnFormatter.formatNumber(incrementalSeconds));
             System.err.printf("filling the backup with %d GiB%n", gib);
             enlargeBackup(backup, disk);
             Files.delete(disk);
@@ -71,13 +73,14 @@ final class RestoreBench implements Callable<Integer> {
                 rows.add(compareRestoreWithBaseline(lab, backup, diskCopyDirectory, run));
             }
             System.out.println(
-                    ColumnFormatter.formatTable(0, List.of("run", "qemu-img s", "restore s", "ratio"), rows));
+                    ColumnFormatter.formatTable(
+                            0, List.of("run", "qemu-img s", "restore s", "ratio"), rows));
         }
         return 0;
     }
 
-    private static List<String> compareRestoreWithBaseline(Lab lab, Path backup, Path diskCopyDirectory, int run)
-            throws IOException {
+    private static List<String> compareRestoreWithBaseline(
+            Lab lab, Path backup, Path diskCopyDirectory, int run) throws IOException {
         var image = backup.resolve("root.qcow2");
         var baselineOutput = diskCopyDirectory.resolveSibling("baseline.raw");
         evictFromPageCache(image);
@@ -100,7 +103,11 @@ final class RestoreBench implements Callable<Integer> {
                         runBelay(lab, "vm", "restore", backup.toString(), "--as", name, "--wait"));
         runBelay(lab, "vm", "stop", name, "--kill", "--wait");
         Files.delete(diskCopyDirectory.resolve(name + "/root.raw"));
-        return Stream.of((double) run, baselineSeconds, restoreSeconds, restoreSeconds / baselineSeconds)
+        return Stream.of(
+                        (double) run,
+                        baselineSeconds,
+                        restoreSeconds,
+                        restoreSeconds / baselineSeconds)
                 .map(ColumnFormatter::formatNumber)
                 .toList();
     }

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  * Measures the nodes' heap usage while the disk mirrors of many VMs are resynchronized at once.
  * Each resync compares the checksums of two sparse 64 GiB disk copies. The heap values come from
  * whichever server used more.
+ *
  * @param idleMib the usage after a full garbage collection, before the resyncs
  * @param peakMib the highest usage during the resyncs, including garbage
  */
@@ -26,7 +27,8 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
 
     static List<ResyncHeap> measure(LabOptions.ProgressListener progress) throws IOException {
         progress.report("starting a lab");
-        try (var lab = Lab.up(RestartTestbed.options().withSettings("belay.server.memory-mib = 65536"))) {
+        try (var lab =
+                Lab.up(RestartTestbed.options().withSettings("belay.server.memory-mib = 65536"))) {
             var results = new ArrayList<ResyncHeap>();
             int createdCount = 0;
             for (int vmCount : List.of(5, 50)) {
@@ -103,7 +105,9 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
         var pid = Files.readString(lab.log(server).resolveSibling("jvm.pid")).strip();
         var program = Stream.of(System.getProperty("java.home") + "/bin/jcmd", pid);
         var result =
-                Tool.run(LockstepTestbed.TIMEOUT, Stream.concat(program, Stream.of(command)).toList());
+                Tool.run(
+                        LockstepTestbed.TIMEOUT,
+                        Stream.concat(program, Stream.of(command)).toList());
         if (!result.isSuccess()) {
             throw new LabException("jcmd failed: " + result.errorMessage());
         }

@@ -7,8 +7,8 @@ import dev.belay.input.Mappers;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
-import dev.belay.os.Tool;
 import dev.belay.os.Await;
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.ByteBuffer;
@@ -25,6 +25,7 @@ import java.util.Random;
 /**
  * Measures how long it takes to bring a VM's disk mirror up to date after one of its two servers
  * has lost power.
+ *
  * @param server the server that lost power: "primary" ran the VM, and "secondary" stored the mirror
  * @param seconds the time from power-on until the mirror is up to date, including node startup
  * @param syncSeconds the part of that time spent syncing disks
@@ -39,8 +40,9 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         for (int gib : sizesGib) {
             progress.report("starting a lab and a VM with %d GiB of data".formatted(gib));
             try (var testbed =
-                    LockstepTestbed.start(
-                            lab -> lab.createVm(RestartTestbed.VM, address -> spec(address, gib)).address())) {
+                    LockstepTestbed.start(lab ->
+                            lab.createVm(RestartTestbed.VM, address -> spec(address, gib))
+                                    .address())) {
                 awaitProtected(testbed);
                 testbed.lab().awaitGuest(testbed.guestAddress(), LockstepTestbed.TIMEOUT);
                 fill(testbed, gib);
@@ -102,7 +104,8 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         }
     }
 
-    private static ResyncTime measurePowerCut(LockstepTestbed testbed, String role, int gib) throws IOException {
+    private static ResyncTime measurePowerCut(LockstepTestbed testbed, String role, int gib)
+            throws IOException {
         try (var shell = new Socket(testbed.guestAddress(), 10)) {
             shell.setSoTimeout((int) LockstepTestbed.TIMEOUT.toMillis());
             shell.getOutputStream()
@@ -128,11 +131,15 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         testbed.lab().start(server);
         LockstepTestbed.await(
                 "the resync to begin",
-                () -> currentVmStatus(testbed).filter(vm -> vm.path("secondary").isTextual()).isPresent());
+                () ->
+                        currentVmStatus(testbed)
+                                .filter(vm -> vm.path("secondary").isTextual())
+                                .isPresent());
         long syncStartNanos = System.nanoTime();
         awaitProtected(testbed);
         long now = System.nanoTime();
-        return new ResyncTime(role, gib, (now - poweredOnNanos) / 1e9, (now - syncStartNanos) / 1e9);
+        return new ResyncTime(
+                role, gib, (now - poweredOnNanos) / 1e9, (now - syncStartNanos) / 1e9);
     }
 
     /**

@@ -50,7 +50,8 @@ final class ScaleBench implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (idleSeconds < 1 || vmCounts.stream().anyMatch(vmCount -> vmCount < 1 || vmCount > MAX_VMS)) {
+        if (idleSeconds < 1
+                || vmCounts.stream().anyMatch(vmCount -> vmCount < 1 || vmCount > MAX_VMS)) {
             throw new ParameterException(
                     spec.commandLine(),
                     "--seconds must be at least 1, and --vms between 1 and " + MAX_VMS);

@@ -14,16 +14,25 @@ final class ScaleMetrics {
     /** The time allowed for choosing new servers for all VMs of a failed server. */
     private static final double PLACEMENT_TARGET_MILLIS = 1000;
 
-    private record MetricDefinition(String description, String unit, ToDoubleFunction<Costs> value) {}
+    private record MetricDefinition(
+            String description, String unit, ToDoubleFunction<Costs> value) {}
 
     private static final List<MetricDefinition> DEFINITIONS =
             List.of(
-                    new MetricDefinition("the witness at rest: share of a core", "%", Costs::witnessCpuPercent),
-                    new MetricDefinition("a server at rest: share of a core", "%", Costs::serverCpuPercent),
+                    new MetricDefinition(
+                            "the witness at rest: share of a core", "%", Costs::witnessCpuPercent),
+                    new MetricDefinition(
+                            "a server at rest: share of a core", "%", Costs::serverCpuPercent),
                     new MetricDefinition("heap of the witness", "MiB", Costs::heapMiB),
                     new MetricDefinition("all VMs listed", "ms", costs -> millis(costs.listTime())),
-                    new MetricDefinition("witness killed: ready again", "ms", costs -> millis(costs.witnessRestartTime())),
-                    new MetricDefinition("... deciders back", "ms", costs -> millis(costs.entityRecoveryTime())));
+                    new MetricDefinition(
+                            "witness killed: ready again",
+                            "ms",
+                            costs -> millis(costs.witnessRestartTime())),
+                    new MetricDefinition(
+                            "... deciders back",
+                            "ms",
+                            costs -> millis(costs.entityRecoveryTime())));
 
     private ScaleMetrics() {}
 

@@ -62,11 +62,15 @@ final class ServerFailureBenchmark {
         return measure(plan, FailureMode.ALL_PROCESSES_KILLED, FenceBehavior.WORKS, 1000);
     }
 
-    private static List<Metric> measure(Benchmark.Plan plan, FailureMode mode, FenceBehavior fence, double targetMillis) {
-        var description = mode.description + (fence == FenceBehavior.OFF ? ", no fence agent" : ", fence agent");
+    private static List<Metric> measure(
+            Benchmark.Plan plan, FailureMode mode, FenceBehavior fence, double targetMillis) {
+        var description =
+                mode.description
+                        + (fence == FenceBehavior.OFF ? ", no fence agent" : ", fence agent");
         var leaderTimes = new ArrayList<Double>();
         var followerTimes = new ArrayList<Double>();
-        try (var testbed = RestartTestbed.start(RestartTestbed.options().withFence(fence), plan.progress())) {
+        try (var testbed =
+                RestartTestbed.start(RestartTestbed.options().withFence(fence), plan.progress())) {
             testbed.createVm();
             while (followerTimes.size() < plan.runs()) {
                 measureRestart(testbed, plan, mode, description, false, followerTimes);
@@ -76,14 +80,16 @@ final class ServerFailureBenchmark {
                 measureRestart(testbed, plan, mode, description, true, leaderTimes);
             }
         }
-        var followerMetric = Metric.of(description + " -> QEMU started", "ms", followerTimes, targetMillis);
+        var followerMetric =
+                Metric.of(description + " -> QEMU started", "ms", followerTimes, targetMillis);
         return List.of(
                 followerMetric,
                 Metric.of(
                         description + ", it led the journal",
                         "ms",
                         leaderTimes,
-                        (followerTimes.isEmpty() ? targetMillis : followerMetric.median()) + ELECTION_ALLOWANCE_MILLIS));
+                        (followerTimes.isEmpty() ? targetMillis : followerMetric.median())
+                                + ELECTION_ALLOWANCE_MILLIS));
     }
 
     /**
@@ -131,7 +137,8 @@ final class ServerFailureBenchmark {
                     testbed.await("a reply", () -> client.stats().replies() > 0);
                     var failedServer = testbed.qemu().node();
                     client.markFault(testbed.lab().kill(failedServer));
-                    testbed.await("a reply", () -> client.stats().firstReplyAfterFault().isPresent());
+                    testbed.await(
+                            "a reply", () -> client.stats().firstReplyAfterFault().isPresent());
                     var statistics = client.stats();
                     var downtime =
                             Duration.between(

@@ -27,7 +27,9 @@ final class SnapshotImportBench {
         var baseVmx = EsxiSnapshot.writeBaseDescriptor(directory, size);
         var changes =
                 EsxiSnapshot.randomChanges(
-                        new Random(1), size, size / EsxiSnapshot.BLOCK_BYTES * CHANGED_PERCENT / 100);
+                        new Random(1),
+                        size,
+                        size / EsxiSnapshot.BLOCK_BYTES * CHANGED_PERCENT / 100);
         // Warm up first, because class loading slows down the first import.
         importer.measureSeconds(baseVmx, "warm-up");
         var rows = new ArrayList<List<String>>();
@@ -36,7 +38,8 @@ final class SnapshotImportBench {
             for (int run = 1; run <= runs; run++) {
                 System.err.printf("%s: run %d of %d%n", format.type(), run, runs);
                 double baseSeconds = importer.measureSeconds(baseVmx, "base" + rows.size());
-                double snapshotSeconds = importer.measureSeconds(snapshotVmx, "snapshot" + rows.size());
+                double snapshotSeconds =
+                        importer.measureSeconds(snapshotVmx, "snapshot" + rows.size());
                 rows.add(
                         List.of(
                                 format.type(),

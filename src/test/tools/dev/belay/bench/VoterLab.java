@@ -49,11 +49,18 @@ final class VoterLab implements AutoCloseable {
     private final List<Request> requests = new CopyOnWriteArrayList<>();
     private final List<String> logLines = new CopyOnWriteArrayList<>();
 
-    VoterLab(Path directory, int voterCount, Duration minElectionTimeout, Duration maxElectionTimeout) {
+    VoterLab(
+            Path directory,
+            int voterCount,
+            Duration minElectionTimeout,
+            Duration maxElectionTimeout) {
         this.directory = directory;
         this.minElectionTimeout = minElectionTimeout;
         this.maxElectionTimeout = maxElectionTimeout;
-        voterNames = IntStream.range(0, voterCount).mapToObj(i -> String.valueOf((char) ('a' + i))).toList();
+        voterNames =
+                IntStream.range(0, voterCount)
+                        .mapToObj(i -> String.valueOf((char) ('a' + i)))
+                        .toList();
         Runtime.getRuntime().addShutdownHook(new Thread(this::close));
         createNetwork();
         voterNames.forEach(this::start);
@@ -220,8 +227,11 @@ final class VoterLab implements AutoCloseable {
                         .toList();
         // Require enough recent requests (a third of the expected number of renewals), and require
         // that all succeeded promptly.
-        return recentRequests.size() >= STABLE_PERIOD.toMillis() / 3 / JournalVoter.RENEW_INTERVAL.toMillis()
-                && recentRequests.stream().allMatch(request -> request.ok() && request.latency() < MAX_STABLE_LATENCY.toNanos());
+        return recentRequests.size()
+                        >= STABLE_PERIOD.toMillis() / 3 / JournalVoter.RENEW_INTERVAL.toMillis()
+                && recentRequests.stream()
+                        .allMatch(request ->
+                                request.ok() && request.latency() < MAX_STABLE_LATENCY.toNanos());
     }
 
     static void awaitTrue(Supplier<String> description, BooleanSupplier condition) {
@@ -277,7 +287,8 @@ final class VoterLab implements AutoCloseable {
         try {
             var process =
                     new ProcessBuilder("bash", "-c", script).redirectErrorStream(true).start();
-            var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            var output =
+                    new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (process.waitFor() != 0) {
                 throw new IllegalStateException("Failed: " + output + "\n" + script);
             }

@@ -4,9 +4,9 @@ import dev.belay.programs.CommandClient;
 import dev.belay.programs.DatabaseReader;
 import dev.belay.programs.DatabaseWriter;
 import dev.belay.programs.ServiceConnector;
-import dev.belay.programs.WebPage;
 import dev.belay.programs.SshTerminalClient;
 import dev.belay.programs.WebClient;
+import dev.belay.programs.WebPage;
 import java.time.Duration;
 import java.util.List;
 
@@ -16,7 +16,8 @@ import java.util.List;
  */
 enum Workload {
     HTTP("http", "HTTP, 20 bytes", List.of(1, 8), guest -> WebClient.http(guest, WebPage.SMALL)),
-    HTTP_LARGE("http-100k", "HTTP, 100 KB", List.of(1), guest -> WebClient.http(guest, WebPage.LARGE)),
+    HTTP_LARGE(
+            "http-100k", "HTTP, 100 KB", List.of(1), guest -> WebClient.http(guest, WebPage.LARGE)),
     HTTPS(
             "https",
             "HTTPS, kept connection",
@@ -28,7 +29,8 @@ enum Workload {
             List.of(1, 8),
             ServiceConnector.perRequest(guest -> WebClient.https(guest, WebPage.SMALL))),
     DATABASE_READ("database-read", "data base, a row read", List.of(1, 8), DatabaseReader::new),
-    DATABASE_TRANSACTION("database", "data base, a transaction", List.of(1, 8), DatabaseWriter::new),
+    DATABASE_TRANSACTION(
+            "database", "data base, a transaction", List.of(1, 8), DatabaseWriter::new),
     SSH("ssh", "SSH login, one command", List.of(1, 8), CommandClient::login),
     SSH_KEYSTROKE("ssh-key", "SSH, a key typed", List.of(1, 8), SshTerminalClient::new),
     SCP("scp", "scp, 8 MB", List.of(1), CommandClient::copyBySsh),
@@ -41,7 +43,11 @@ enum Workload {
     private final List<Integer> clientCounts;
     private final ServiceConnector connector;
 
-    Workload(String optionName, String description, List<Integer> clientCounts, ServiceConnector connector) {
+    Workload(
+            String optionName,
+            String description,
+            List<Integer> clientCounts,
+            ServiceConnector connector) {
         this.optionName = optionName;
         this.description = description;
         this.clientCounts = clientCounts;

@@ -62,11 +62,17 @@ final class WorkloadBench implements Callable<Integer> {
             throw usageError("unknown benchmark '" + unknownNames.iterator().next() + "'");
         }
         var progress = new TimedProgress(System.err);
-        var workloads = Stream.of(Workload.values()).filter(workload -> isSelected(workload.optionName())).toList();
+        var workloads =
+                Stream.of(Workload.values())
+                        .filter(workload -> isSelected(workload.optionName()))
+                        .toList();
         var report =
                 WorkloadRunner.measure(
                         new WorkloadRunner.Plan(
-                                workloads, isSelected(POWER_CUT), Duration.ofSeconds(seconds), progress));
+                                workloads,
+                                isSelected(POWER_CUT),
+                                Duration.ofSeconds(seconds),
+                                progress));
         var out = spec.commandLine().getOut();
         out.println(json ? report.json() : report.table());
         out.flush();

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
  * Formats the results of {@link WorkloadBench} as a table or as JSON. The output labels each result
  * with a protection level. At level RESTART, the VM runs on one server. At level SYSTEM, it runs in
  * lockstep on two servers, and pauses for checkpoints that synchronize them.
+ *
  * @param otherMetrics the results that belong to no workload
  * @param failures the number of measurements that failed
  */
@@ -28,6 +29,7 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
 
     /**
      * The results for one workload and client count.
+     *
      * @param standalone the result without lockstep, if that was measured
      * @param clockLag how far the guest's clock was behind after the lockstep measurement
      */
@@ -48,9 +50,11 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
                     String.valueOf(clients),
                     // Throughput is meaningless if the client's think time limits it.
                     workload.thinkTime().isZero()
-                            ? formatBothLevels(sample -> OptionalDouble.of(Metric.median(sample.perSecond())))
+                            ? formatBothLevels(
+                                    sample -> OptionalDouble.of(Metric.median(sample.perSecond())))
                             : "-",
-                    formatBothLevels(sample -> OptionalDouble.of(Metric.median(sample.latencies()))),
+                    formatBothLevels(
+                            sample -> OptionalDouble.of(Metric.median(sample.latencies()))),
                     formatBothLevels(sample -> Metric.of("", "", sample.latencies()).p99()),
                     ColumnFormatter.formatNumber(checkpoints.earlyCount() / checkpoints.seconds()),
                     "%.0f %%".formatted(checkpoints.percentPaused()),
@@ -70,7 +74,8 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
         private Stream<Metric> metrics() {
             var description = "%s, clients: %d".formatted(workload.description(), clients);
             return Stream.concat(
-                    standalone.stream().flatMap(sample -> metrics(description + ", RESTART", sample)),
+                    standalone.stream()
+                            .flatMap(sample -> metrics(description + ", RESTART", sample)),
                     Stream.concat(
                             metrics(description + ", SYSTEM", lockstep),
                             Stream.of(
@@ -78,7 +83,8 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
                                             "... early checkpoints a second",
                                             "checkpoints/s",
                                             checkpoints.earlyCount() / checkpoints.seconds()),
-                                    singleValue("... time paused", "%", checkpoints.percentPaused()),
+                                    singleValue(
+                                            "... time paused", "%", checkpoints.percentPaused()),
                                     singleValue(
                                             "... the guest's clock is behind",
                                             "ms",
@@ -105,7 +111,9 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
         var text = new StringBuilder();
         if (!rows.isEmpty()) {
             text.append("RESTART : SYSTEM; single values are for level SYSTEM\n")
-                    .append(ColumnFormatter.formatTable(1, HEADER, rows.stream().map(Row::cells).toList()))
+                    .append(
+                            ColumnFormatter.formatTable(
+                                    1, HEADER, rows.stream().map(Row::cells).toList()))
                     .append("\n\n");
         }
         return text.append(MetricFormatter.table(otherMetrics)).toString();

@@ -3,10 +3,10 @@ package dev.belay.bench;
 import dev.belay.bench.LockstepCostReport.Sample;
 import dev.belay.bench.WorkloadReport.Row;
 import dev.belay.lab.LabOptions;
-import dev.belay.programs.TransactionAudit;
 import dev.belay.programs.DatabaseReader;
 import dev.belay.programs.DebianGuest;
 import dev.belay.programs.PersistentClients;
+import dev.belay.programs.TransactionAudit;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,6 +38,7 @@ final class WorkloadRunner {
 
     /**
      * The parameters of a benchmark run.
+     *
      * @param duration the duration of each measurement
      */
     record Plan(
@@ -92,7 +93,9 @@ final class WorkloadRunner {
         testbed.enterLockstep();
         runStep("idle checkpoint pause", this::measureIdlePause);
         for (var testCase : cases()) {
-            runStep(testCase.label(), () -> rows.add(measureInLockstep(testCase, standaloneSamples)));
+            runStep(
+                    testCase.label(),
+                    () -> rows.add(measureInLockstep(testCase, standaloneSamples)));
         }
         runStep("guest clock", this::measureClockLag);
         if (plan.withPowerCut()) {
@@ -107,11 +110,14 @@ final class WorkloadRunner {
     private void measureBaseline() throws IOException {
         plan.progress().report("--- baseline: bare QEMU");
         var singleClientRows =
-                rows.stream().filter(row -> row.clients() == 1 && row.standalone().isPresent()).toList();
+                rows.stream()
+                        .filter(row -> row.clients() == 1 && row.standalone().isPresent())
+                        .toList();
         if (singleClientRows.isEmpty()) {
             return;
         }
-        var baselineGuest = new DebianGuest(guest.name(), BareColo.GUEST_ADDRESS, guest.imageDirectory());
+        var baselineGuest =
+                new DebianGuest(guest.name(), BareColo.GUEST_ADDRESS, guest.imageDirectory());
         try (var bareQemu =
                 new BareColo(
                         DebianGuest.MEMORY_MIB,
@@ -120,7 +126,9 @@ final class WorkloadRunner {
             baselineGuest.awaitServices(plan.progress());
             var standaloneSamples =
                     singleClientRows.stream()
-                            .map(row -> ConcurrentClients.measure(baselineGuest, row.workload(), 1, plan.duration()))
+                            .map(row ->
+                                    ConcurrentClients.measure(
+                                            baselineGuest, row.workload(), 1, plan.duration()))
                             .toList()
                             .iterator();
             bareQemu.enterLockstep();
@@ -141,13 +149,19 @@ final class WorkloadRunner {
                                 "x",
                                 List.of(
                                         slowdown(
-                                                row.workload(), row.standalone().orElseThrow(), row.lockstep())),
+                                                row.workload(),
+                                                row.standalone().orElseThrow(),
+                                                row.lockstep())),
                                 SLOWDOWN_TARGET));
-                var lockstep = ConcurrentClients.measure(baselineGuest, row.workload(), 1, plan.duration());
+                var lockstep =
+                        ConcurrentClients.measure(
+                                baselineGuest, row.workload(), 1, plan.duration());
                 var _ = bareQemu.checkpointTotals();
                 otherMetrics.add(
                         WorkloadReport.singleValue(
-                                "... in bare QEMU", "x", slowdown(row.workload(), standaloneSamples.next(), lockstep)));
+                                "... in bare QEMU",
+                                "x",
+                                slowdown(row.workload(), standaloneSamples.next(), lockstep)));
             }
         }
     }
@@ -164,7 +178,9 @@ final class WorkloadRunner {
 
     private List<Case> cases() {
         return plan.workloads().stream()
-                .flatMap(workload -> workload.clientCounts().stream().map(clients -> new Case(workload, clients)))
+                .flatMap(workload ->
+                        workload.clientCounts().stream()
+                                .map(clients -> new Case(workload, clients)))
                 .toList();
     }
 
@@ -191,7 +207,12 @@ final class WorkloadRunner {
                     testCase.label(),
                     () ->
                             samples.put(
-                                    testCase, ConcurrentClients.measure(guest, testCase.workload(), testCase.clients(), plan.duration())));
+                                    testCase,
+                                    ConcurrentClients.measure(
+                                            guest,
+                                            testCase.workload(),
+                                            testCase.clients(),
+                                            plan.duration())));
         }
         return samples;
     }
@@ -205,14 +226,19 @@ final class WorkloadRunner {
                 Metric.of(
                         "a guest at rest pauses for a checkpoint",
                         "ms",
-                        List.of(CheckpointTotals.since(initialTotals, testbed).averagePauseMillis()),
+                        List.of(
+                                CheckpointTotals.since(initialTotals, testbed)
+                                        .averagePauseMillis()),
                         PAUSE_TARGET_MILLIS));
     }
 
-    private Row measureInLockstep(Case testCase, Map<Case, Sample> standaloneSamples) throws IOException {
+    private Row measureInLockstep(Case testCase, Map<Case, Sample> standaloneSamples)
+            throws IOException {
         testbed.awaitLockstep();
         var initialTotals = CheckpointTotals.read(testbed);
-        var sample = ConcurrentClients.measure(guest, testCase.workload(), testCase.clients(), plan.duration());
+        var sample =
+                ConcurrentClients.measure(
+                        guest, testCase.workload(), testCase.clients(), plan.duration());
         var checkpoints = CheckpointTotals.since(initialTotals, testbed);
         var row =
                 new Row(
@@ -281,7 +307,8 @@ final class WorkloadRunner {
 
     private static long countErrors(PersistentClients clients) {
         return List.of(clients.webStatistics(), clients.databaseStatistics()).stream()
-                .mapToLong(statistics -> statistics.wrongReplies() + statistics.disconnectReasons().size())
+                .mapToLong(statistics ->
+                        statistics.wrongReplies() + statistics.disconnectReasons().size())
                 .sum();
     }
 

@@ -40,7 +40,11 @@ final class ArpProber implements AutoCloseable {
     private volatile boolean closed;
 
     private ArpProber(
-            HistoryRecorder recorder, Guest guest, InetAddress address, int interfaceIndex, byte[] localMac) {
+            HistoryRecorder recorder,
+            Guest guest,
+            InetAddress address,
+            int interfaceIndex,
+            byte[] localMac) {
         this.recorder = recorder;
         this.guest = guest;
         this.address = address.getAddress();
@@ -60,7 +64,8 @@ final class ArpProber implements AutoCloseable {
             return Optional.empty();
         }
         return Optional.ofNullable(nic.get().getHardwareAddress())
-                .map(localMac -> new ArpProber(recorder, guest, address, nic.get().getIndex(), localMac));
+                .map(localMac ->
+                        new ArpProber(recorder, guest, address, nic.get().getIndex(), localMac));
     }
 
     private static Optional<NetworkInterface> interfaceTo(InetAddress address)
@@ -68,10 +73,15 @@ final class ArpProber implements AutoCloseable {
         return NetworkInterface.networkInterfaces()
                 .filter(nic ->
                         nic.getInterfaceAddresses().stream()
-                                .filter(localAddress -> localAddress.getAddress() instanceof Inet4Address)
+                                .filter(localAddress ->
+                                        localAddress.getAddress() instanceof Inet4Address)
                                 .anyMatch(localAddress ->
-                                        networkPrefix(localAddress.getAddress(), localAddress.getNetworkPrefixLength())
-                                                == networkPrefix(address, localAddress.getNetworkPrefixLength())))
+                                        networkPrefix(
+                                                        localAddress.getAddress(),
+                                                        localAddress.getNetworkPrefixLength())
+                                                == networkPrefix(
+                                                        address,
+                                                        localAddress.getNetworkPrefixLength())))
                 .findFirst();
     }
 

@@ -1,12 +1,12 @@
 package dev.belay.chaos;
 
 import dev.belay.chaos.ExistingCluster.Scope;
+import dev.belay.judge.CoverageMatrix;
 import dev.belay.judge.HistoryChecker;
 import dev.belay.judge.HistoryChecker.Verdict;
-import dev.belay.judge.CoverageMatrix;
-import dev.belay.lab.TimedProgress;
 import dev.belay.lab.LabCommand;
 import dev.belay.lab.LabOptions.ProgressListener;
+import dev.belay.lab.TimedProgress;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -173,7 +173,9 @@ public final class ChaosCommand implements Callable<Integer> {
             return report(HistoryChecker.check(ChaosRun.historyFile(runToCheck.get())));
         }
         if (!runsToSummarize.isEmpty()) {
-            return report(CoverageMatrix.of(runsToSummarize.stream().map(ChaosRun::historyFile).toList()));
+            return report(
+                    CoverageMatrix.of(
+                            runsToSummarize.stream().map(ChaosRun::historyFile).toList()));
         }
         if (stopRequested) {
             return RunPidFile.stopRun(outputDirectory)
@@ -184,7 +186,9 @@ public final class ChaosCommand implements Callable<Integer> {
         long actualSeed = seed.orElseGet(() -> System.nanoTime() % 1_000_000);
         var progress = new TimedProgress(System.err);
         progress.report("seed " + actualSeed);
-        var plan = new ChaosRun.Plan(actualSeed, Duration.ofMinutes(minutes), outputDirectory, onlyFaults);
+        var plan =
+                new ChaosRun.Plan(
+                        actualSeed, Duration.ofMinutes(minutes), outputDirectory, onlyFaults);
         // Reject unknown fault names before the cluster is started.
         var _ = plan.selectFaults(List.of(FaultKind.values()));
         var run = new ChaosRun(plan, () -> openCluster(progress), progress);
@@ -212,10 +216,14 @@ public final class ChaosCommand implements Callable<Integer> {
                 vms.isEmpty() != api.nodes().isEmpty(),
                 "Testing your own cluster requires both --api (its nodes) and --vms (the VMs that may be disrupted)");
         rejectIf(
-                withLibvirt && (withApplications || clusterChange != LabCluster.ClusterChange.NOTHING),
+                withLibvirt
+                        && (withApplications || clusterChange != LabCluster.ClusterChange.NOTHING),
                 "--libvirt cannot be combined with --programs or --also");
         rejectIf(
-                (withApplications || withLibvirt || clusterChange != LabCluster.ClusterChange.NOTHING || leaseSeconds.isPresent())
+                (withApplications
+                                || withLibvirt
+                                || clusterChange != LabCluster.ClusterChange.NOTHING
+                                || leaseSeconds.isPresent())
                         && (environment != Environment.LAB || !vms.isEmpty()),
                 "--programs, --libvirt, --also and --lease apply only to the lab");
         rejectIf(
@@ -225,7 +233,10 @@ public final class ChaosCommand implements Callable<Integer> {
                 remoteShell.isPresent() && targetServers.isEmpty(),
                 "--reach requires --hit to list the servers that may be disrupted");
         rejectIf(
-                remoteShell.map(RemoteShell::parse).filter(shell -> !shell.hasPlaceholder()).isPresent(),
+                remoteShell
+                        .map(RemoteShell::parse)
+                        .filter(shell -> !shell.hasPlaceholder())
+                        .isPresent(),
                 "--reach must contain {} as a placeholder for the server name, as in 'ssh root@{}'");
     }
 
@@ -237,7 +248,8 @@ public final class ChaosCommand implements Callable<Integer> {
 
     private TargetCluster openCluster(ProgressListener progress) {
         if (!vms.isEmpty()) {
-            return ExistingCluster.of(api.open(), new Scope(vms, targetServers, remoteShell.map(RemoteShell::parse)));
+            return ExistingCluster.of(
+                    api.open(), new Scope(vms, targetServers, remoteShell.map(RemoteShell::parse)));
         }
         return switch (environment) {
             case LAB ->
@@ -272,7 +284,10 @@ public final class ChaosCommand implements Callable<Integer> {
                 .forEach(violation ->
                         print(
                                 "BROKEN  %s: %s: %s"
-                                        .formatted(violation.rule(), violation.vm(), violation.description())));
+                                        .formatted(
+                                                violation.rule(),
+                                                violation.vm(),
+                                                violation.description())));
         if (violations.size() > MAX_VIOLATIONS_SHOWN) {
             print("… and %d more".formatted(violations.size() - MAX_VIOLATIONS_SHOWN));
         }

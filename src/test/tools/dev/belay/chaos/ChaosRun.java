@@ -38,6 +38,7 @@ final class ChaosRun {
 
     /**
      * The parameters of a run.
+     *
      * @param duration how long faults are injected; the final checks take a few more minutes
      * @param directory where the history is written, along with all logs if the run fails
      * @param onlyFaults the labels of the faults to inject, or empty for all supported faults
@@ -49,6 +50,7 @@ final class ChaosRun {
 
         /**
          * Returns the supported faults that this plan includes.
+         *
          * @throws LabException if the plan lists an unsupported fault
          */
         List<FaultKind> selectFaults(Collection<FaultKind> supported) {
@@ -91,6 +93,7 @@ final class ChaosRun {
 
     /**
      * Returns the history file of an earlier run.
+     *
      * @throws LabException if the directory has none
      */
     static Path historyFile(Path directory) {
@@ -144,7 +147,9 @@ final class ChaosRun {
             long faultCount = 0;
             try (var statusPoller = new VmStatusPoller(recorder, cluster, vmNames)) {
                 progress.report("waiting until all VMs are protected");
-                if (!waiter.await(PROTECTION_TIMEOUT, () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)))) {
+                if (!waiter.await(
+                        PROTECTION_TIMEOUT,
+                        () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)))) {
                     throw new LabException(
                             "cannot start until all of these VMs are protected: %s. Run belay vm list for details"
                                     .formatted(String.join(", ", vmNames)));
@@ -154,8 +159,13 @@ final class ChaosRun {
                     startClients(guest);
                     ArpProber.start(recorder, guest).ifPresent(probers::add);
                 }
-                var roundRunner = new RoundRunner(cluster, vmNames, statusPoller, recorder, waiter, progress);
-                var schedule = new FaultSchedule(plan.seed(), vmNames.size(), plan.selectFaults(cluster.supportedFaults()));
+                var roundRunner =
+                        new RoundRunner(cluster, vmNames, statusPoller, recorder, waiter, progress);
+                var schedule =
+                        new FaultSchedule(
+                                plan.seed(),
+                                vmNames.size(),
+                                plan.selectFaults(cluster.supportedFaults()));
                 var deadline = System.nanoTime() + plan.duration().toNanos();
                 while (System.nanoTime() < deadline && !waiter.isStopped()) {
                     if (!roundRunner.run(schedule.next()) && !waiter.isStopped()) {
@@ -204,16 +214,19 @@ final class ChaosRun {
         }
 
         private void startClients(Guest guest) {
-            var readTimeout = restartsOnFailover(guest) ? RESTART_READ_TIMEOUT : LOCKSTEP_READ_TIMEOUT;
+            var readTimeout =
+                    restartsOnFailover(guest) ? RESTART_READ_TIMEOUT : LOCKSTEP_READ_TIMEOUT;
             for (var workload : Workload.values()) {
                 startClient(guest, workload, "outside", readTimeout);
             }
             // These clients run in each server's network namespace, so they can reach a VM on that
             // server even during a partition.
-            cluster.servers().forEach(server -> startClient(guest, Workload.LOOKS, server, readTimeout));
+            cluster.servers()
+                    .forEach(server -> startClient(guest, Workload.LOOKS, server, readTimeout));
         }
 
-        private void startClient(Guest guest, Workload workload, String location, Duration readTimeout) {
+        private void startClient(
+                Guest guest, Workload workload, String location, Duration readTimeout) {
             // Clients write their names to the guest's disk. The run ID distinguishes these lines
             // from those of earlier runs.
             var name =

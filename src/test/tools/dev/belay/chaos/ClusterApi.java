@@ -30,7 +30,8 @@ public final class ClusterApi implements AutoCloseable {
         private List<URI> nodes = List.of();
 
         @Mixin
-        private final AuthOptions auth = new AuthOptions(name -> Optional.ofNullable(System.getenv(name)));
+        private final AuthOptions auth =
+                new AuthOptions(name -> Optional.ofNullable(System.getenv(name)));
 
         public List<URI> nodes() {
             return nodes;
@@ -38,6 +39,7 @@ public final class ClusterApi implements AutoCloseable {
 
         /**
          * Connects to the cluster.
+         *
          * @throws RequestException if a token or certificate file cannot be read
          */
         public ClusterApi open() {
@@ -66,6 +68,7 @@ public final class ClusterApi implements AutoCloseable {
 
     /**
      * Reads a resource.
+     *
      * @param path the path below {@code /api/v1}
      * @return empty if the resource does not exist
      * @throws RequestException if the request fails
@@ -76,6 +79,7 @@ public final class ClusterApi implements AutoCloseable {
 
     /**
      * Sends a request without a body.
+     *
      * @throws RequestException if the request is rejected or no node responds
      */
     public JsonNode post(String path) {
@@ -84,6 +88,7 @@ public final class ClusterApi implements AutoCloseable {
 
     /**
      * Sends a request with a JSON body.
+     *
      * @throws RequestException if the request is rejected or no node responds
      */
     public JsonNode post(String path, JsonNode body) {

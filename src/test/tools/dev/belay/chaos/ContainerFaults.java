@@ -10,7 +10,8 @@ record ContainerFaults(Docker docker, RemoteShell shell) {
     static final String NAME_PREFIX = "belay-";
 
     /** The faults that are injected through Docker. {@link MachineFaults} provides the rest. */
-    static final Set<FaultKind> DOCKER_FAULTS = Set.of(FaultKind.POWER_LOSS, FaultKind.REBOOTED, FaultKind.SERVER_FROZEN);
+    static final Set<FaultKind> DOCKER_FAULTS =
+            Set.of(FaultKind.POWER_LOSS, FaultKind.REBOOTED, FaultKind.SERVER_FROZEN);
 
     /** Runs a Docker command and returns its output. */
     interface Docker {
@@ -41,7 +42,8 @@ record ContainerFaults(Docker docker, RemoteShell shell) {
                 try {
                     yield undoIfInState("Running", container, injectByScript(kind, vm, node));
                 } catch (InjectionFailedException e) {
-                    throw new InjectionFailedException(e, undoIfInState("Running", container, e.undo()));
+                    throw new InjectionFailedException(
+                            e, undoIfInState("Running", container, e.undo()));
                 }
             }
         };

@@ -3,8 +3,8 @@ package dev.belay.chaos;
 import dev.belay.chaos.RecordingClient.Workload;
 import dev.belay.programs.DatabaseLines;
 import dev.belay.programs.DebianGuest;
-import dev.belay.programs.WebPage;
 import dev.belay.programs.WebClient;
+import dev.belay.programs.WebPage;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -18,10 +18,13 @@ record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
     private static final Duration BOOT_ID_TIMEOUT = Duration.ofSeconds(2);
 
     @Override
-    public Connection connect(String address, Workload workload, Duration timeout) throws IOException {
+    public Connection connect(String address, Workload workload, Duration timeout)
+            throws IOException {
         return switch (workload) {
-            case HOLDS, COMES -> webConnection(WebClient.https(guest, WebPage.SMALL, timeout), "echo?text=");
-            case LOOKS -> webConnection(WebClient.http(guest, WebPage.SMALL, BOOT_ID_TIMEOUT), "boot?");
+            case HOLDS, COMES ->
+                    webConnection(WebClient.https(guest, WebPage.SMALL, timeout), "echo?text=");
+            case LOOKS ->
+                    webConnection(WebClient.http(guest, WebPage.SMALL, BOOT_ID_TIMEOUT), "boot?");
             case WRITES -> databaseConnection(new DatabaseLines(guest));
         };
     }

@@ -63,7 +63,9 @@ final class DiskActions {
         }
         var snapshotName = "s" + snapshotCount.incrementAndGet();
         Consumer<String> recordStage =
-                stage -> recorder.record("chaos", "revert", "vm", vm, "id", snapshotName, "stage", stage);
+                stage ->
+                        recorder.record(
+                                "chaos", "revert", "vm", vm, "id", snapshotName, "stage", stage);
         return InjectionFailedException.attempt(
                 () -> {
                     recordStage.accept("saving");

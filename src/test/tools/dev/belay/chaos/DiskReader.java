@@ -46,7 +46,9 @@ final class DiskReader {
             } finally {
                 undoWithRetries("evacuation of " + excludedServer, restoreServer);
             }
-            await("all VMs to be protected", () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)));
+            await(
+                    "all VMs to be protected",
+                    () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)));
         }
     }
 
@@ -71,7 +73,10 @@ final class DiskReader {
         var path = "/api/v1/vms/" + guest.name();
         await(guest.name() + " to run", () -> runsElsewhere(path, excludedServer));
         var server = cluster.get(path).orElseThrow().path("primary").asText();
-        await("the disk of " + guest.name(), guest.protocol().bootTimeout(), () -> tryRead(guest, server));
+        await(
+                "the disk of " + guest.name(),
+                guest.protocol().bootTimeout(),
+                () -> tryRead(guest, server));
     }
 
     private void undoWithRetries(String description, TargetCluster.Action undo) {
@@ -131,16 +136,15 @@ final class DiskReader {
                         });
         if (!done) {
             throw new LabException(
-                    "timed out waiting for %s after %d s".formatted(description, timeout.toSeconds()));
+                    "timed out waiting for %s after %d s"
+                            .formatted(description, timeout.toSeconds()));
         }
     }
 
     private boolean tryRead(Guest guest, String server) {
         var vm = guest.name();
         try {
-            var _ =
-                    guest.protocol()
-                            .lineCount(guest.address()); // Fails until the guest responds.
+            var _ = guest.protocol().lineCount(guest.address()); // Fails until the guest responds.
             recorder.record("disk", "file", "vm", vm, "from", server);
             guest.protocol()
                     .readLines(

@@ -96,6 +96,7 @@ final class DockerCluster implements TargetCluster {
 
     /**
      * Starts the containers and creates the VMs.
+     *
      * @throws LabException if Belay containers already exist, or the cluster does not become ready
      */
     static DockerCluster start(ProgressListener progress) {
@@ -121,8 +122,7 @@ final class DockerCluster implements TargetCluster {
             }
             var vms = List.of(Vm.values()).stream().map(vm -> vm.vmName).toList();
             return new DockerCluster(
-                    compose,
-                    ExistingCluster.of(api, new Scope(vms, NODES, Optional.of(SHELL))));
+                    compose, ExistingCluster.of(api, new Scope(vms, NODES, Optional.of(SHELL))));
         } catch (RuntimeException e) {
             compose.run("down", "--volumes");
             throw e;
@@ -160,13 +160,18 @@ final class DockerCluster implements TargetCluster {
     }
 
     private static String token() {
-        return docker("exec", CONTAINER_PREFIX + "witness", "cat", "/etc/belay/shared/token").strip();
+        return docker("exec", CONTAINER_PREFIX + "witness", "cat", "/etc/belay/shared/token")
+                .strip();
     }
 
     private static boolean isReady() {
         return NODES.stream()
                 .allMatch(node ->
-                        docker("inspect", "--format", "{{.State.Health.Status}}", CONTAINER_PREFIX + node)
+                        docker(
+                                        "inspect",
+                                        "--format",
+                                        "{{.State.Health.Status}}",
+                                        CONTAINER_PREFIX + node)
                                 .strip()
                                 .equals("healthy"));
     }
@@ -180,7 +185,8 @@ final class DockerCluster implements TargetCluster {
     private static void await(String description, StoppableWaiter.Condition condition) {
         if (!StoppableWaiter.awaitIgnoringStop(TIMEOUT, condition)) {
             throw new LabException(
-                    "timed out waiting for %s after %d s".formatted(description, TIMEOUT.toSeconds()));
+                    "timed out waiting for %s after %d s"
+                            .formatted(description, TIMEOUT.toSeconds()));
         }
     }
 
@@ -243,16 +249,20 @@ final class DockerCluster implements TargetCluster {
                     initProcesses.compute(
                             server,
                             (_, cached) ->
-                                    cached != null && cached.isAlive() ? cached : findInitProcess(server));
+                                    cached != null && cached.isAlive()
+                                            ? cached
+                                            : findInitProcess(server));
             return process != null
-                    && NetworkNamespace.enter(Path.of("/proc", Long.toString(process.pid()), "ns/net"));
+                    && NetworkNamespace.enter(
+                            Path.of("/proc", Long.toString(process.pid()), "ns/net"));
         } catch (LabException e) {
             return false;
         }
     }
 
     private static @Nullable ProcessHandle findInitProcess(String server) {
-        var pid = docker("inspect", "--format", "{{.State.Pid}}", CONTAINER_PREFIX + server).strip();
+        var pid =
+                docker("inspect", "--format", "{{.State.Pid}}", CONTAINER_PREFIX + server).strip();
         // The PID is 0 while the container is stopped.
         return pid.equals("0") ? null : ProcessHandle.of(Long.parseLong(pid)).orElse(null);
     }

@@ -25,6 +25,7 @@ record DockerCompose(List<String> commandPrefix) {
 
     /**
      * Returns the first candidate command that works.
+     *
      * @throws LabException if no candidate is Compose version 2 or later
      */
     static DockerCompose firstAvailable(List<List<String>> candidates) {

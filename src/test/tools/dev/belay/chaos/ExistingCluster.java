@@ -26,6 +26,7 @@ final class ExistingCluster implements TargetCluster {
 
     /**
      * The VMs and servers that the user allows the run to disrupt.
+     *
      * @param shell runs scripts on the servers; if empty, only the API is used
      */
     record Scope(List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
@@ -50,6 +51,7 @@ final class ExistingCluster implements TargetCluster {
 
     /**
      * Looks up the listed VMs and servers.
+     *
      * @throws LabException if a name is unknown or a VM has no address
      */
     static ExistingCluster of(ClusterApi api, Scope scope) {
@@ -160,7 +162,8 @@ final class ExistingCluster implements TargetCluster {
         }
         if (!reservedNode.compareAndSet("", node)) {
             throw new LabException(
-                    "skipping %s because a fault is active on %s".formatted(node, reservedNode.get()));
+                    "skipping %s because a fault is active on %s"
+                            .formatted(node, reservedNode.get()));
         }
     }
 
@@ -177,8 +180,7 @@ final class ExistingCluster implements TargetCluster {
     @Override
     public Action inject(FaultKind kind, String vm, String node) {
         var shell =
-                scope
-                        .shell()
+                scope.shell()
                         .orElseThrow(() -> new LabException(kind.label() + " requires --reach"));
         reserve(node);
         try {

@@ -33,7 +33,8 @@ final class FailureTimeline {
     /** The timeline omits stack frames. They can be found in the node's own log. */
     private static final String STACK_FRAME_PREFIX = "\tat ";
 
-    private static final Pattern CLOCK_FAULT = Pattern.compile("kind=clock-(ahead|behind) on=(\\S+)");
+    private static final Pattern CLOCK_FAULT =
+            Pattern.compile("kind=clock-(ahead|behind) on=(\\S+)");
 
     private static final Set<String> VERBATIM_EVENTS =
             Set.of("begin", "on", "off", "refused", "stuck", "lost");
@@ -119,11 +120,14 @@ final class FailureTimeline {
         var matcher = CLOCK_FAULT.matcher(fields);
         if (event.equals("begin") && matcher.find()) {
             var offset =
-                    matcher.group(1).equals("ahead") ? LabCluster.CLOCK_JUMP : LabCluster.CLOCK_JUMP.negated();
+                    matcher.group(1).equals("ahead")
+                            ? LabCluster.CLOCK_JUMP
+                            : LabCluster.CLOCK_JUMP.negated();
             shifts.put(id, new ClockShift(matcher.group(2), offset, at, Instant.MAX));
         } else if (event.equals("off")) {
             shifts.computeIfPresent(
-                    id, (_, shift) -> new ClockShift(shift.node(), shift.offset(), shift.from(), at));
+                    id,
+                    (_, shift) -> new ClockShift(shift.node(), shift.offset(), shift.from(), at));
         }
     }
 
@@ -137,7 +141,8 @@ final class FailureTimeline {
                     continue;
                 }
                 var tokens = line.split(" ", 2);
-                var time = parseTime(tokens[0]).map(loggedTime -> correctClockShift(node, loggedTime));
+                var time =
+                        parseTime(tokens[0]).map(loggedTime -> correctClockShift(node, loggedTime));
                 at = time.orElse(at);
                 entries.add(
                         new Entry(

@@ -45,7 +45,8 @@ final class FaultInjector {
                                     .map(ready -> ready.path("journalLeader").asText());
                     case WITNESS -> cluster.nodes().stream().reduce((_, last) -> last);
                 };
-        return candidate.filter(cluster.nodes()::contains)
+        return candidate
+                .filter(cluster.nodes()::contains)
                 .or(() -> primary)
                 .or(() -> cluster.nodes().stream().findFirst())
                 .orElse("");
@@ -60,6 +61,7 @@ final class FaultInjector {
 
     /**
      * Injects a fault, and returns the action that undoes it.
+     *
      * @throws LabException if the fault cannot be injected now
      * @throws InjectionFailedException if a request was rejected or its outcome is unknown
      */
@@ -75,7 +77,8 @@ final class FaultInjector {
                             () -> cluster.post("/api/v1/vms/" + vm + "/start"));
             case LEVEL_CHANGE -> {
                 // Level changes may overlap, so always restore the VM's original level.
-                var level = originalLevels.computeIfAbsent(vm, _ -> vmField(vm, "level").orElseThrow());
+                var level =
+                        originalLevels.computeIfAbsent(vm, _ -> vmField(vm, "level").orElseThrow());
                 yield InjectionFailedException.attempt(
                         () -> setLevel(vm, level.equals("SYSTEM") ? "RESTART" : "SYSTEM"),
                         () -> setLevel(vm, level));
@@ -83,9 +86,15 @@ final class FaultInjector {
             case SWITCHOVER ->
                     InjectionFailedException.attempt(
                             () -> cluster.post("/api/v1/vms/" + vm + "/switchover"), () -> {});
-            case SNAPSHOT -> InjectionFailedException.attempt(() -> diskActions.orElseThrow().snapshot(vm), () -> {});
-            case BACKUP -> InjectionFailedException.attempt(() -> diskActions.orElseThrow().backUp(vm), () -> {});
-            case GROW_DISK -> InjectionFailedException.attempt(() -> diskActions.orElseThrow().grow(vm), () -> {});
+            case SNAPSHOT ->
+                    InjectionFailedException.attempt(
+                            () -> diskActions.orElseThrow().snapshot(vm), () -> {});
+            case BACKUP ->
+                    InjectionFailedException.attempt(
+                            () -> diskActions.orElseThrow().backUp(vm), () -> {});
+            case GROW_DISK ->
+                    InjectionFailedException.attempt(
+                            () -> diskActions.orElseThrow().grow(vm), () -> {});
             case REVERT -> diskActions.orElseThrow().revert(vm);
             case MAINTENANCE -> cluster.enterMaintenance(node);
             default -> cluster.inject(kind, vm, node);

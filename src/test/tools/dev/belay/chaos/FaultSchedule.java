@@ -41,11 +41,18 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
 
     /**
      * One scheduled fault.
+     *
      * @param vmIndex the index of the affected VM
      * @param delay the time from the start of the round until the fault is injected
      * @param duration the time until the fault is undone
      */
-    record Step(FaultKind kind, int vmIndex, Role role, Trigger trigger, Duration delay, Duration duration) {}
+    record Step(
+            FaultKind kind,
+            int vmIndex,
+            Role role,
+            Trigger trigger,
+            Duration delay,
+            Duration duration) {}
 
     /** Faults that overlap or closely follow each other. The cluster recovers between rounds. */
     record Round(List<Step> steps) {
@@ -103,9 +110,19 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
                             random.nextInt(3) == 0 ? Role.SECONDARY : Role.PRIMARY;
                     case ANY_NODE -> Role.values()[random.nextInt(Role.values().length)];
                 };
-        var trigger = isFirst ? Trigger.ANY : Trigger.values()[random.nextInt(Trigger.values().length)];
+        var trigger =
+                isFirst ? Trigger.ANY : Trigger.values()[random.nextInt(Trigger.values().length)];
         var delay = isFirst ? Duration.ZERO : randomDuration(MAX_DELAY);
-        var duration = combination.kind().minDuration().plus(randomDuration(combination.kind().maxDuration().minus(combination.kind().minDuration())));
+        var duration =
+                combination
+                        .kind()
+                        .minDuration()
+                        .plus(
+                                randomDuration(
+                                        combination
+                                                .kind()
+                                                .maxDuration()
+                                                .minus(combination.kind().minDuration())));
         return new Step(combination.kind(), combination.vmIndex(), role, trigger, delay, duration);
     }
 

@@ -13,6 +13,7 @@ interface GuestProtocol {
     interface Connection extends AutoCloseable {
         /**
          * Sends a request and returns the reply.
+         *
          * @throws IOException if the connection is lost
          */
         String request(String text) throws IOException;
@@ -29,6 +30,7 @@ interface GuestProtocol {
 
     /**
      * Connects to the service that the workload uses.
+     *
      * @param timeout how long to wait for each reply
      */
     Connection connect(String address, Workload workload, Duration timeout) throws IOException;

@@ -23,6 +23,7 @@ final class HistoryRecorder implements AutoCloseable {
 
     /**
      * Records an event at the current time.
+     *
      * @param fields alternating names and values; a field named {@code text} must come last
      */
     void record(String source, String event, Object... fields) {

@@ -18,8 +18,9 @@ final class InjectionFailedException extends RuntimeException {
 
     /**
      * Runs {@code action} and returns {@code undo}.
+     *
      * @throws InjectionFailedException if the action fails. The caller must then run the
-     * exception's {@link #undo()} action.
+     *     exception's {@link #undo()} action.
      */
     static Action attempt(Action action, Action undo) {
         try {

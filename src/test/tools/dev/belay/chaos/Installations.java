@@ -60,6 +60,7 @@ final class Installations implements AutoCloseable {
 
     /**
      * Updates or rolls back a node, by running {@code belay update} on it.
+     *
      * @throws LabException if the command fails or a VM does not regain its protection
      */
     void switchVersion(Lab lab, String node) {
@@ -93,7 +94,8 @@ final class Installations implements AutoCloseable {
     private boolean isUpdated(String node) {
         var nodeDirectory = directory.resolve(node);
         try {
-            return nodeDirectory.resolve("current")
+            return nodeDirectory
+                    .resolve("current")
                     .toRealPath()
                     .equals(nodeDirectory.resolve("newest").toRealPath());
         } catch (IOException e) {

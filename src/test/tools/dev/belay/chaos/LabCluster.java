@@ -1,12 +1,12 @@
 package dev.belay.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
 import dev.belay.lab.Lab.Direction;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.LabOptions.ProgressListener;
-import dev.belay.lab.ComponentFault;
 import dev.belay.lab.TestVm;
 import dev.belay.programs.DebianGuest;
 import dev.belay.programs.LibvirtServer;
@@ -78,9 +78,10 @@ final class LabCluster implements TargetCluster {
 
     /**
      * The configuration of the lab.
+     *
      * @param withDebianVm whether to add a lockstep VM that runs nginx and PostgreSQL
      * @param withLibvirt whether to add an adopted VM, which is a VM that libvirt defines and
-     * launches
+     *     launches
      * @param lease the lease duration, or empty for the default
      */
     record Layout(
@@ -92,7 +93,8 @@ final class LabCluster implements TargetCluster {
         private String settings() {
             return BASE_SETTINGS
                     + (change == ClusterChange.JOIN ? FIVE_VOTERS_SETTING : "")
-                    + lease.map(duration -> "\nbelay.lease.duration = %dms".formatted(duration.toMillis()))
+                    + lease.map(duration ->
+                                    "\nbelay.lease.duration = %dms".formatted(duration.toMillis()))
                             .orElse("");
         }
     }
@@ -128,7 +130,8 @@ final class LabCluster implements TargetCluster {
         progress.report("installing the last release alongside this build");
         var installations = Installations.of(options.nodes());
         try {
-            return start(installations.applyTo(options), Optional.of(installations), layout, progress);
+            return start(
+                    installations.applyTo(options), Optional.of(installations), layout, progress);
         } catch (RuntimeException e) {
             installations.close();
             throw e;
@@ -315,12 +318,15 @@ final class LabCluster implements TargetCluster {
             case UPLINK_BLACKHOLE -> failComponent(node, ComponentFault.UPLINK_SILENT);
             case UPDATE_NODE -> {
                 // An update is rejected while a node is down.
-                boolean _ = StoppableWaiter.awaitIgnoringStop(READY_TIMEOUT, () -> lab.status().isReady());
+                boolean _ =
+                        StoppableWaiter.awaitIgnoringStop(
+                                READY_TIMEOUT, () -> lab.status().isReady());
                 yield InjectionFailedException.attempt(
                         () -> installations.orElseThrow().switchVersion(lab, node), () -> {});
             }
             case ADD_SERVER -> InjectionFailedException.attempt(this::addServer, () -> {});
-            case REMOVE_SERVER -> InjectionFailedException.attempt(() -> removeServer(node), () -> {});
+            case REMOVE_SERVER ->
+                    InjectionFailedException.attempt(() -> removeServer(node), () -> {});
             case VM_FORCED_STOP,
                     VM_SHUTDOWN,
                     LEVEL_CHANGE,

@@ -77,27 +77,40 @@ final class MachineFaults {
             case PARTITION -> Optional.of(filterPackets(node, "drop", "drop"));
             case INBOUND_BLOCKED -> Optional.of(filterPackets(node, "drop", NO_RULE));
             case OUTBOUND_BLOCKED -> Optional.of(filterPackets(node, NO_RULE, "drop"));
-            case PACKET_LOSS -> Optional.of(filterPackets(node, PACKET_LOSS_RULE, PACKET_LOSS_RULE));
+            case PACKET_LOSS ->
+                    Optional.of(filterPackets(node, PACKET_LOSS_RULE, PACKET_LOSS_RULE));
             case CPU_LOAD -> {
                 shell.run(
                         node,
                         "for one in $(seq \"$(nproc)\"); do timeout %d sh -c 'while :; do :; done' %s & done"
-                                .formatted(MAX_FAULT_SECONDS, "belay-chaos </dev/null >/dev/null 2>&1"));
+                                .formatted(
+                                        MAX_FAULT_SECONDS,
+                                        "belay-chaos </dev/null >/dev/null 2>&1"));
                 yield Optional.of(() ->
-                        shell.run(node, FIND_PROGRAMS_SCRIPT + "kill $(find_programs timeout belay-chaos) || :"));
+                        shell.run(
+                                node,
+                                FIND_PROGRAMS_SCRIPT
+                                        + "kill $(find_programs timeout belay-chaos) || :"));
             }
             default -> Optional.empty();
         };
     }
 
     private Action kill(String node, String program, String args) {
-        shell.run(node, FIND_PROGRAMS_SCRIPT + "kill -KILL $(find_programs '%s' '%s')".formatted(program, args));
+        shell.run(
+                node,
+                FIND_PROGRAMS_SCRIPT
+                        + "kill -KILL $(find_programs '%s' '%s')".formatted(program, args));
         return () -> {};
     }
 
     private Action filterPackets(String node, String inputRule, String outputRule) {
         return InjectionFailedException.attempt(
-                () -> shell.run(node, delayedUndoScript(REMOVE_FILTER) + FILTER_SCRIPT.formatted(inputRule, outputRule)),
+                () ->
+                        shell.run(
+                                node,
+                                delayedUndoScript(REMOVE_FILTER)
+                                        + FILTER_SCRIPT.formatted(inputRule, outputRule)),
                 () -> shell.run(node, REMOVE_FILTER + " 2>/dev/null || :"));
     }
 

@@ -29,7 +29,8 @@ public final class NetworkNamespace {
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT, ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
     private static final MethodHandle CLOSE =
-            libcFunction("close", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
+            libcFunction(
+                    "close", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
 
     private NetworkNamespace() {}
 
@@ -41,6 +42,7 @@ public final class NetworkNamespace {
     /**
      * Enters the named namespace. All sockets that this thread opens afterward belong to it. The
      * caller must be a dedicated platform thread.
+     *
      * @return false if the namespace does not exist, for example while the server is powered off
      */
     public static boolean enter(String name) {

@@ -62,6 +62,7 @@ final class RecordingClient implements AutoCloseable {
 
     /**
      * Starts a client on its own thread.
+     *
      * @param name a unique name
      * @param location {@code outside}, or the server from whose network the client connects
      * @param timeout how long to wait for each reply
@@ -90,7 +91,8 @@ final class RecordingClient implements AutoCloseable {
      * uptime and reply count.
      */
     static boolean isTestGuest(String address) {
-        try (var connection = TestGuestProtocol.INSTANCE.connect(address, Workload.LOOKS, PROBE_TIMEOUT)) {
+        try (var connection =
+                TestGuestProtocol.INSTANCE.connect(address, Workload.LOOKS, PROBE_TIMEOUT)) {
             return connection.request("").matches("[0-9a-f-]{36} [0-9.]+ [0-9]+");
         } catch (IOException e) {
             return false;
@@ -103,7 +105,10 @@ final class RecordingClient implements AutoCloseable {
                 if (enterNetwork.getAsBoolean()) {
                     runConnection();
                 }
-                Thread.sleep(workload.connectsPerRequest ? workload.interval.toMillis() : RECONNECT_DELAY_MILLIS);
+                Thread.sleep(
+                        workload.connectsPerRequest
+                                ? workload.interval.toMillis()
+                                : RECONNECT_DELAY_MILLIS);
             } catch (InterruptedException e) {
                 return;
             }
@@ -132,7 +137,8 @@ final class RecordingClient implements AutoCloseable {
         }
     }
 
-    private void sendRequest(long startNanos, String text, Connection connection) throws IOException {
+    private void sendRequest(long startNanos, String text, Connection connection)
+            throws IOException {
         long id = ++requestCount;
         recorder.record(
                 startNanos,

@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Runs scripts as root on a cluster's machines.
+ *
  * @param template the command, with {@code {}} as a placeholder for the machine's name
  */
 record RemoteShell(List<String> template) {
@@ -34,6 +35,7 @@ record RemoteShell(List<String> template) {
 
     /**
      * Runs a script and returns its output.
+     *
      * @throws LabException if the script fails or times out
      */
     String run(String machine, String script) {

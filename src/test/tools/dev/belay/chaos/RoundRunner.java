@@ -1,8 +1,8 @@
 package dev.belay.chaos;
 
-import dev.belay.chaos.FaultSchedule.Trigger;
 import dev.belay.chaos.FaultSchedule.Round;
 import dev.belay.chaos.FaultSchedule.Step;
+import dev.belay.chaos.FaultSchedule.Trigger;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions.ProgressListener;
 import java.time.Duration;
@@ -62,7 +62,10 @@ final class RoundRunner {
         var roundStartNanos = System.nanoTime();
         var threads = new ArrayList<Thread>();
         for (var step : round.steps()) {
-            threads.add(Thread.ofPlatform().name(step.kind().label()).start(() -> runStep(step, roundStartNanos)));
+            threads.add(
+                    Thread.ofPlatform()
+                            .name(step.kind().label())
+                            .start(() -> runStep(step, roundStartNanos)));
         }
         threads.forEach(RoundRunner::join);
         return awaitRecovery();
@@ -161,7 +164,8 @@ final class RoundRunner {
         return switch (trigger) {
             case ANY -> true;
             case FAILING_OVER ->
-                    statusPoller.isInState(vm, List.of("FailingOver", "Waiting", "Starting", "GoingSolo"));
+                    statusPoller.isInState(
+                            vm, List.of("FailingOver", "Waiting", "Starting", "GoingSolo"));
             case SYNCING -> statusPoller.isInState(vm, List.of("Raising"));
         };
     }
@@ -170,13 +174,18 @@ final class RoundRunner {
         // Overlapping faults may have left a node powered off.
         cluster.startAll();
         var fencingWindow = cluster.lateFencingWindow();
-        for (long attemptsLeft = fencingWindow.dividedBy(POWER_ON_INTERVAL); attemptsLeft > 0; attemptsLeft--) {
-            if (waiter.await(POWER_ON_INTERVAL, () -> statusPoller.allProtectedFor(STABLE_PERIOD))) {
+        for (long attemptsLeft = fencingWindow.dividedBy(POWER_ON_INTERVAL);
+                attemptsLeft > 0;
+                attemptsLeft--) {
+            if (waiter.await(
+                    POWER_ON_INTERVAL, () -> statusPoller.allProtectedFor(STABLE_PERIOD))) {
                 return true;
             }
             cluster.startAll();
         }
-        return waiter.await(RECOVERY_TIMEOUT.minus(fencingWindow), () -> statusPoller.allProtectedFor(STABLE_PERIOD));
+        return waiter.await(
+                RECOVERY_TIMEOUT.minus(fencingWindow),
+                () -> statusPoller.allProtectedFor(STABLE_PERIOD));
     }
 
     private static void join(Thread thread) {

@@ -56,6 +56,7 @@ final class RunPidFile implements AutoCloseable {
 
     /**
      * Stops the run in this directory, and waits until it has undone its faults and exited.
+     *
      * @return false if no run is active
      */
     static boolean stopRun(Path directory) throws IOException {

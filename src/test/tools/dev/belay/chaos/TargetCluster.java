@@ -46,6 +46,7 @@ interface TargetCluster extends AutoCloseable {
 
     /**
      * Sends an API request.
+     *
      * @throws LabException if the request is rejected or no node responds
      */
     JsonNode post(String path);
@@ -54,8 +55,9 @@ interface TargetCluster extends AutoCloseable {
 
     /**
      * Marks a node as the target of a fault until {@link #release} is called.
+     *
      * @throws LabException if the node must not be disrupted, for example because it runs VMs that
-     * are not under test
+     *     are not under test
      */
     default void reserve(String node) {}
 
@@ -63,6 +65,7 @@ interface TargetCluster extends AutoCloseable {
 
     /**
      * Injects a fault other than an operator action, and returns the action that undoes it.
+     *
      * @throws LabException if the fault cannot be injected now
      * @throws InjectionFailedException if the outcome is unknown
      */
@@ -90,6 +93,7 @@ interface TargetCluster extends AutoCloseable {
     /**
      * Takes a server out of service, which forces its VMs to boot from their disk copies on other
      * servers.
+     *
      * @return the action that puts the server back into service
      * @throws LabException if this cluster does not support the operation
      */
@@ -110,6 +114,7 @@ interface TargetCluster extends AutoCloseable {
     /**
      * Moves the calling thread into a server's network namespace. From there, the thread can reach
      * that server's VMs even during a partition.
+     *
      * @return false if the namespace is currently unavailable
      */
     boolean enterNetworkOf(String server);

@@ -27,7 +27,8 @@ final class TestGuestProtocol implements GuestProtocol {
         SocketConnection(String address, Workload workload, Duration timeout) throws IOException {
             this.workload = workload;
             try {
-                socket.connect(new InetSocketAddress(address, workload.port()), CONNECT_TIMEOUT_MILLIS);
+                socket.connect(
+                        new InetSocketAddress(address, workload.port()), CONNECT_TIMEOUT_MILLIS);
                 socket.setSoTimeout((int) timeout.toMillis());
                 socket.setTcpNoDelay(true);
                 in =
@@ -42,7 +43,10 @@ final class TestGuestProtocol implements GuestProtocol {
 
         @Override
         public String request(String text) throws IOException {
-            if (workload != Workload.LOOKS) { // This workload only reads the boot ID, which the guest sends unprompted.
+            if (workload
+                    != Workload
+                            .LOOKS) { // This workload only reads the boot ID, which the guest sends
+                // unprompted.
                 socket.getOutputStream().write((text + "\n").getBytes(StandardCharsets.US_ASCII));
             }
             var reply = in.readLine();
@@ -59,7 +63,8 @@ final class TestGuestProtocol implements GuestProtocol {
     }
 
     @Override
-    public Connection connect(String address, Workload workload, Duration timeout) throws IOException {
+    public Connection connect(String address, Workload workload, Duration timeout)
+            throws IOException {
         return new SocketConnection(address, workload, timeout);
     }
 

@@ -96,7 +96,8 @@ final class VmStatusPoller implements AutoCloseable {
         var cutoff = System.nanoTime() - duration.toNanos();
         return vms.stream()
                 .map(latestByVm::get)
-                .allMatch(status -> status != null && status.isProtected() && status.sinceNanos() < cutoff);
+                .allMatch(status ->
+                        status != null && status.isProtected() && status.sinceNanos() < cutoff);
     }
 
     @Override

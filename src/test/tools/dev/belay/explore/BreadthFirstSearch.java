@@ -79,7 +79,8 @@ final class BreadthFirstSearch {
                     return new Result(level, visited.size(), stepCount, false, violation);
                 }
                 if (visited.size() > maxStates) {
-                    return new Result(level - 1, visited.size(), stepCount, false, Optional.empty());
+                    return new Result(
+                            level - 1, visited.size(), stepCount, false, Optional.empty());
                 }
                 reportProgress(level);
             }
@@ -108,7 +109,8 @@ final class BreadthFirstSearch {
         return Optional.empty();
     }
 
-    private Optional<RandomWalk.Violation> expand(Candidate candidate, List<Candidate> nextFrontier) {
+    private Optional<RandomWalk.Violation> expand(
+            Candidate candidate, List<Candidate> nextFrontier) {
         for (var step : EnabledSteps.of(candidate.world())) {
             var world = candidate.world().copy();
             var pathNode = new PathNode(candidate.pathNode(), step);
@@ -169,7 +171,8 @@ final class BreadthFirstSearch {
         long now = System.nanoTime();
         if (now - lastReportNanos > 2_000_000_000L) {
             lastReportNanos = now;
-            progress.accept("depth %d: %,d states, %,d steps".formatted(level, visited.size(), stepCount));
+            progress.accept(
+                    "depth %d: %,d states, %,d steps".formatted(level, visited.size(), stepCount));
         }
     }
 }

@@ -11,9 +11,10 @@ import java.util.function.LongPredicate;
 final class CounterexampleSearch {
     /**
      * A violation and how it was found.
+     *
      * @param steps the number of steps in all walks until the violation
      * @param trace the steps that reproduce the violation. The trace is shortened unless it shows a
-     * liveness violation.
+     *     liveness violation.
      */
     record Counterexample(long seed, long steps, String violation, Trace trace) {}
 
@@ -44,9 +45,11 @@ final class CounterexampleSearch {
 
     /**
      * Runs random walks with consecutive seeds until a walk finds a violation.
+     *
      * @param shouldContinue called before each walk with the number of steps taken so far
      */
-    static Optional<Counterexample> search(WorldConfig config, long firstSeed, int stepsPerRun, LongPredicate shouldContinue) {
+    static Optional<Counterexample> search(
+            WorldConfig config, long firstSeed, int stepsPerRun, LongPredicate shouldContinue) {
         long stepsTaken = 0;
         for (long runSeed = firstSeed; shouldContinue.test(stepsTaken); runSeed++) {
             var walk = new RandomWalk(config, runSeed);
@@ -59,7 +62,8 @@ final class CounterexampleSearch {
         return Optional.empty();
     }
 
-    private static Counterexample toCounterexample(WorldConfig config, long seed, long steps, RandomWalk.Violation violation) {
+    private static Counterexample toCounterexample(
+            WorldConfig config, long seed, long steps, RandomWalk.Violation violation) {
         var trace = Trace.of(config, true, violation);
         return new Counterexample(
                 seed,

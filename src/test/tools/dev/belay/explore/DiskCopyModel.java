@@ -25,6 +25,7 @@ final class DiskCopyModel {
 
     /**
      * The writes that a disk contains.
+     *
      * @param stale whether the disk lacks a write that was acknowledged to a client
      * @param unacknowledgedWrites a bit mask with one bit per write
      */
@@ -38,15 +39,17 @@ final class DiskCopyModel {
         }
 
         Contents acknowledge(int acknowledged) {
-            return new Contents(stale || missesAny(acknowledged), unacknowledgedWrites & ~acknowledged);
+            return new Contents(
+                    stale || missesAny(acknowledged), unacknowledgedWrites & ~acknowledged);
         }
     }
 
     /**
      * One server's copy of a disk.
+     *
      * @param guestView the contents that the guest sees
      * @param base the contents without the overlay. On a secondary, the base is ahead of the
-     * guest's view during lockstep, and behind it after a takeover.
+     *     guest's view during lockstep, and behind it after a takeover.
      */
     record DiskCopy(Contents guestView, Contents base, Marker marker) {}
 
@@ -82,7 +85,9 @@ final class DiskCopyModel {
 
     private DiskCopy copyOn(int server, int vm) {
         var copy = copies[server][vm];
-        return copy != null ? copy : new DiskCopy(emptyContents(vm), emptyContents(vm), Marker.NONE);
+        return copy != null
+                ? copy
+                : new DiskCopy(emptyContents(vm), emptyContents(vm), Marker.NONE);
     }
 
     // Server operations
@@ -96,7 +101,10 @@ final class DiskCopyModel {
         if (copy.marker() == Marker.INCOMPLETE) {
             return false;
         }
-        var contents = copy.marker() == Marker.UNMERGED_OVERLAY && mergeOverlays ? copy.guestView() : copy.base();
+        var contents =
+                copy.marker() == Marker.UNMERGED_OVERLAY && mergeOverlays
+                        ? copy.guestView()
+                        : copy.base();
         copies[server][vm] = new DiskCopy(contents, contents, Marker.NONE);
         return true;
     }
@@ -153,14 +161,17 @@ final class DiskCopyModel {
         int usedBits = 0;
         for (var serverCopies : copies) {
             if (serverCopies[vm] != null) {
-                usedBits |= serverCopies[vm].guestView().unacknowledgedWrites() | serverCopies[vm].base().unacknowledgedWrites();
+                usedBits |=
+                        serverCopies[vm].guestView().unacknowledgedWrites()
+                                | serverCopies[vm].base().unacknowledgedWrites();
             }
         }
         if (copy.guestView().unacknowledgedWrites() == 0 && usedBits != -1) {
             int bit = Integer.lowestOneBit(~usedBits);
             var guestView = copy.guestView().with(bit);
             boolean hasOverlay = copy.marker() == Marker.UNMERGED_OVERLAY;
-            copies[server][vm] = new DiskCopy(guestView, hasOverlay ? copy.base() : guestView, copy.marker());
+            copies[server][vm] =
+                    new DiskCopy(guestView, hasOverlay ? copy.base() : guestView, copy.marker());
         }
     }
 
@@ -168,14 +179,19 @@ final class DiskCopyModel {
     void writeThrough(int primary, int secondary, int vm) {
         var copy = copyOn(secondary, vm);
         copies[secondary][vm] =
-                new DiskCopy(copy.guestView(), copy.base().with(copyOn(primary, vm).guestView().unacknowledgedWrites()), copy.marker());
+                new DiskCopy(
+                        copy.guestView(),
+                        copy.base().with(copyOn(primary, vm).guestView().unacknowledgedWrites()),
+                        copy.marker());
     }
 
     /** Lets the secondary's guest make the same writes as the primary's. */
     void replayOnSecondary(int primary, int secondary, int vm) {
         var copy = copyOn(secondary, vm);
         int writes = copyOn(primary, vm).guestView().unacknowledgedWrites();
-        copies[secondary][vm] = new DiskCopy(copy.guestView().with(writes), copy.base().with(writes), copy.marker());
+        copies[secondary][vm] =
+                new DiskCopy(
+                        copy.guestView().with(writes), copy.base().with(writes), copy.marker());
     }
 
     /**
@@ -191,7 +207,11 @@ final class DiskCopyModel {
         for (var serverCopies : copies) {
             var copy = serverCopies[vm];
             if (copy != null) {
-                serverCopies[vm] = new DiskCopy(copy.guestView().acknowledge(acknowledged), copy.base().acknowledge(acknowledged), copy.marker());
+                serverCopies[vm] =
+                        new DiskCopy(
+                                copy.guestView().acknowledge(acknowledged),
+                                copy.base().acknowledge(acknowledged),
+                                copy.marker());
             }
         }
     }
@@ -212,7 +232,8 @@ final class DiskCopyModel {
     boolean hasUpToDateCopy(int vm) {
         for (int server = 0; server < copies.length; server++) {
             var copy = copyOn(server, vm);
-            if (copy.marker() != Marker.INCOMPLETE && (!copy.guestView().stale() || !copy.base().stale())) {
+            if (copy.marker() != Marker.INCOMPLETE
+                    && (!copy.guestView().stale() || !copy.base().stale())) {
                 return true;
             }
         }

@@ -63,7 +63,8 @@ final class EnabledPairSteps {
             case VmState.Lockstep pair ->
                     !pair.vm().terminatingReplicas().isEmpty() || !areReplicasHealthy(world, state);
             case VmState.Running running ->
-                    !running.vm().terminatingReplicas().isEmpty() || !areReplicasHealthy(world, state);
+                    !running.vm().terminatingReplicas().isEmpty()
+                            || !areReplicasHealthy(world, state);
             default -> true;
         };
     }

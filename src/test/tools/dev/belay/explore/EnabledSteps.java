@@ -114,7 +114,9 @@ final class EnabledSteps {
                 if (needsRetry(entityIndex, instance)) {
                     add(Verb.RETRY, entityIndex, instance);
                 }
-                var entity = Objects.requireNonNull(world.instance(world.entityId(entityIndex), instance));
+                var entity =
+                        Objects.requireNonNull(
+                                world.instance(world.entityId(entityIndex), instance));
                 for (int timer = 0; timer < entity.timers.size(); timer++) {
                     add(Verb.TIMER, entityIndex, instance, timer);
                 }
@@ -148,7 +150,8 @@ final class EnabledSteps {
                 if (qemu.watchdog() == QemuModel.WatchdogState.STOPPED) {
                     add(Verb.CONTINUE_LEASH, serverIndex, i);
                 }
-                if (qemu.suspended() || (qemu.paused() && !world.config.isEnabled(Rule.STAYS_PAUSED))) {
+                if (qemu.suspended()
+                        || (qemu.paused() && !world.config.isEnabled(Rule.STAYS_PAUSED))) {
                     add(Verb.CONTINUE_QEMU, serverIndex, i);
                 }
             }
@@ -217,7 +220,11 @@ final class EnabledSteps {
                 add(Verb.DOUBLE, envelope.id());
                 if (envelope.message() instanceof Message.ToVm
                         || envelope.message() instanceof Message.ToServer) {
-                    for (var outcome : List.of(AppendOutcome.REQUEST_LOST, AppendOutcome.REPLY_LOST, AppendOutcome.DELAYED)) {
+                    for (var outcome :
+                            List.of(
+                                    AppendOutcome.REQUEST_LOST,
+                                    AppendOutcome.REPLY_LOST,
+                                    AppendOutcome.DELAYED)) {
                         add(Verb.DELIVER, envelope.id(), outcome.ordinal());
                     }
                     add(Verb.DELIVER, envelope.id(), 0, 1);
@@ -234,7 +241,8 @@ final class EnabledSteps {
         }
         for (int vm = 0; vm < world.config.vms().size(); vm++) {
             for (var request : VmRequestKind.values()) {
-                if (request != VmRequestKind.CREATE && (world.config.hasPairs() || !request.requiresPairs())) {
+                if (request != VmRequestKind.CREATE
+                        && (world.config.hasPairs() || !request.requiresPairs())) {
                     add(Verb.REQUEST, vm, request.ordinal());
                 }
             }

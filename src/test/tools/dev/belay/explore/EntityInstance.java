@@ -17,6 +17,7 @@ import java.util.Set;
 final class EntityInstance {
     /**
      * A pending timer.
+     *
      * @param key identifies the timer. Starting a timer with the same key again has no effect.
      * @param dueTick when the timer fires, by the clock of the entity's node
      */
@@ -27,6 +28,7 @@ final class EntityInstance {
     Object state;
     int sequenceNr;
     final List<Timer> timers;
+
     /** The server incarnation for which this instance last called the fence agent. */
     Incarnation fenceAgentCalledFor = Incarnation.NONE;
 
@@ -61,13 +63,17 @@ final class EntityInstance {
     /**
      * Normalizes the suspicion ID of a wait for lease expiry, so that equivalent states compare
      * equal. A server gets a new suspicion ID each time it stops responding.
+     *
      * @return 1 for the current ID, -1 for an earlier ID, or 0 if the server is already fenced
      */
     private int normalizedSuspicionId(ServerAction.AwaitLeaseExpiry leaseWait) {
         if (leaseWait.suspicionId() == ServerAction.AwaitLeaseExpiry.FENCED) {
             return 0;
         }
-        return state instanceof ServerState.Suspect suspect && suspect.suspicionId() == leaseWait.suspicionId() ? 1 : -1;
+        return state instanceof ServerState.Suspect suspect
+                        && suspect.suspicionId() == leaseWait.suspicionId()
+                ? 1
+                : -1;
     }
 
     List<Object> stateKey(int clock, int eventsBehind) {
@@ -83,6 +89,12 @@ final class EntityInstance {
                 state instanceof dev.belay.decision.vm.state.VmState vm
                         ? EntityStateKeys.of(vm)
                         : EntityStateKeys.of((dev.belay.decision.server.ServerState) state);
-        return List.of(entityId, node, eventsBehind, Objects.requireNonNull(normalizedState), relativeTimers, fenceAgentCalledFor);
+        return List.of(
+                entityId,
+                node,
+                eventsBehind,
+                Objects.requireNonNull(normalizedState),
+                relativeTimers,
+                fenceAgentCalledFor);
     }
 }

@@ -10,12 +10,12 @@ import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
@@ -61,8 +61,12 @@ final class EntityRuntime {
 
     void deliver(EntityInstance entity, Object input, AppendOutcome outcome) {
         if (entity.entityId.isVm()) {
-            var state = world.journal.stateSeenByEntity(entity.entityId.index(), (VmState) entity.state);
-            var context = new VmDecisionContext(world.wallTime(), world.nodeName(entity.node), world.view);
+            var state =
+                    world.journal.stateSeenByEntity(
+                            entity.entityId.index(), (VmState) entity.state);
+            var context =
+                    new VmDecisionContext(
+                            world.wallTime(), world.nodeName(entity.node), world.view);
             switch (VmStateMachine.decide(state, context, adjustFencingProof((VmInput) input))) {
                 case Decision.Accepted<VmEvent, VmAction>(var events, var actions) ->
                         persistAndAct(entity, input, List.copyOf(events), actions, outcome);
@@ -96,7 +100,11 @@ final class EntityRuntime {
     }
 
     private void persistAndAct(
-            EntityInstance entity, Object input, List<Object> events, List<?> actions, AppendOutcome requestedOutcome) {
+            EntityInstance entity,
+            Object input,
+            List<Object> events,
+            List<?> actions,
+            AppendOutcome requestedOutcome) {
         if (events.isEmpty()) {
             actions.forEach(action -> execute(entity, action));
             return;
@@ -105,10 +113,15 @@ final class EntityRuntime {
         if (actsBeforeCommit) {
             actions.forEach(action -> execute(entity, action));
         }
-        var outcome = requestedOutcome == AppendOutcome.COMMITTED && !world.reachesQuorum(entity.node) ? AppendOutcome.REQUEST_LOST : requestedOutcome;
+        var outcome =
+                requestedOutcome == AppendOutcome.COMMITTED && !world.reachesQuorum(entity.node)
+                        ? AppendOutcome.REQUEST_LOST
+                        : requestedOutcome;
         if (outcome == AppendOutcome.REQUEST_LOST || outcome == AppendOutcome.DELAYED) {
             if (outcome == AppendOutcome.DELAYED) {
-                world.send(entity.node, new Message.LateAppend(entity.entityId, entity.sequenceNr, events));
+                world.send(
+                        entity.node,
+                        new Message.LateAppend(entity.entityId, entity.sequenceNr, events));
             }
             stopEntity(entity, input, "no response from the cluster log");
             return;
@@ -127,7 +140,8 @@ final class EntityRuntime {
             entity.state =
                     entity.entityId.isVm()
                             ? VmEventHandler.apply((VmState) entity.state, (VmEvent) event)
-                            : ServerEventApplier.apply((ServerState) entity.state, (ServerEvent) event);
+                            : ServerEventApplier.apply(
+                                    (ServerState) entity.state, (ServerEvent) event);
             entity.sequenceNr++;
             if (event instanceof ServerEvent.ServerAdmitted) {
                 world.unreachableSince[entity.entityId.index()] = -1;
@@ -185,7 +199,12 @@ final class EntityRuntime {
     // Recovery and retries
 
     void recover(EntityId entityId, int node) {
-        var entity = new EntityInstance(entityId, node, world.journal.state(entityId), world.journal.sequenceNr(entityId));
+        var entity =
+                new EntityInstance(
+                        entityId,
+                        node,
+                        world.journal.state(entityId),
+                        world.journal.sequenceNr(entityId));
         world.entities.add(entity);
         // The entity of a nonexistent VM is recreated every second, so tracing it would flood the
         // output.
@@ -246,7 +265,10 @@ final class EntityRuntime {
         }
         world.unreachableSince[entity.entityId.index()] = -1;
         if (config.isEnabled(Rule.HEARD_ENDS_DOUBT)) {
-            deliver(entity, new ServerInput.Responded(suspect.server().incarnation()), AppendOutcome.COMMITTED);
+            deliver(
+                    entity,
+                    new ServerInput.Responded(suspect.server().incarnation()),
+                    AppendOutcome.COMMITTED);
         }
         entity.hasIgnoredResponse = entity.state instanceof ServerState.Suspect;
         return true;
@@ -255,15 +277,23 @@ final class EntityRuntime {
     /**
      * Delivers a timer's input. After waiting for a lease to expire, a real entity checks the
      * server once more. In this model, that check always finds the server unreachable.
+     *
      * @throws InvariantViolationException if the entity fences a server that has responded
      */
     void onTimer(EntityInstance entity, Object input) {
-        if (!(input instanceof ServerInput.LeaseExpired(var incarnation, var timerSuspicionId, var detail, _))
+        if (!(input
+                        instanceof
+                        ServerInput.LeaseExpired(
+                                var incarnation,
+                                var timerSuspicionId,
+                                var detail,
+                                _))
                 || !(entity.state instanceof ServerState.Suspect state)) {
             deliver(entity, input, AppendOutcome.COMMITTED);
             return;
         }
-        long suspicionId = config.isEnabled(Rule.DOUBTS_HAVE_NUMBERS) ? timerSuspicionId : state.suspicionId();
+        long suspicionId =
+                config.isEnabled(Rule.DOUBTS_HAVE_NUMBERS) ? timerSuspicionId : state.suspicionId();
         reportLoss(
                 entity,
                 state.live(),
@@ -287,9 +317,11 @@ final class EntityRuntime {
     private ServerInput.FencingMode fencingMode(EntityInstance entity) {
         int server = entity.entityId.index();
         boolean connectionRefused =
-                world.servers[server].poweredOn && world.jvmStates[server + 1] == World.JvmState.DOWN;
+                world.servers[server].poweredOn
+                        && world.jvmStates[server + 1] == World.JvmState.DOWN;
         int unreachableTicks = world.clocks[entity.node] - world.unreachableSince[server];
-        if (connectionRefused || (config.hasFenceAgents() && unreachableTicks >= FENCE_AGENT_DELAY_TICKS)) {
+        if (connectionRefused
+                || (config.hasFenceAgents() && unreachableTicks >= FENCE_AGENT_DELAY_TICKS)) {
             return ServerInput.FencingMode.AT_ONCE;
         }
         return config.hasPairs()
@@ -299,10 +331,12 @@ final class EntityRuntime {
 
     /**
      * Builds the input that reports the server as lost, and passes it to the handler.
+     *
      * @throws InvariantViolationException if the server is then fenced although most servers are
-     * unreachable
+     *     unreachable
      */
-    private void reportLoss(EntityInstance entity, ServerState.Live live, Consumer<ServerInput.Lost> handler) {
+    private void reportLoss(
+            EntityInstance entity, ServerState.Live live, Consumer<ServerInput.Lost> handler) {
         int server = entity.entityId.index();
         int serverCount = 0;
         int lostCount = 1;
@@ -325,10 +359,15 @@ final class EntityRuntime {
                         reportedLostCount,
                         serverCount,
                         world.disarmPeriod.isEmpty(),
-                        UnreachablePairs.hostsOnlyUnreachablePairs(live, vm -> world.journal.vm(config.vmIndex(vm)), this::isUnreachable),
+                        UnreachablePairs.hostsOnlyUnreachablePairs(
+                                live,
+                                vm -> world.journal.vm(config.vmIndex(vm)),
+                                this::isUnreachable),
                         fencingMode(entity),
                         entity.sequenceNr + 1));
-        if (mustSuspendFencing && wasLive && ServerState.live(world.journal.server(server)).isEmpty()) {
+        if (mustSuspendFencing
+                && wasLive
+                && ServerState.live(world.journal.server(server)).isEmpty()) {
             throw new InvariantViolationException(
                     "%s is fenced although %d of %d servers vanished at once"
                             .formatted(config.servers().get(server), lostCount, serverCount));
@@ -360,7 +399,10 @@ final class EntityRuntime {
             case VmAction.Release(var server, var upTo) ->
                     sendToServer(entity, server, new ServerInput.Release(name, upTo));
             case VmAction.CheckIncarnation(var server, var incarnation) ->
-                    sendToServer(entity, server, new ServerInput.QueryIncarnationStatus(name, incarnation));
+                    sendToServer(
+                            entity,
+                            server,
+                            new ServerInput.QueryIncarnationStatus(name, incarnation));
             case VmAction.AwaitSync(var secondary, var primary)
                     when !config.isEnabled(Rule.SEEN_AT_BOTH) ->
                     world.send(
@@ -369,13 +411,22 @@ final class EntityRuntime {
             case VmAction.ReplicaCommand command ->
                     world.send(
                             entity.node,
-                            new Message.CommandToNode(config.serverIndex(command.runRight().server()), command));
+                            new Message.CommandToNode(
+                                    config.serverIndex(command.runRight().server()), command));
             case VmAction.ScheduleBackOffEnd(var delay, var epoch) ->
                     startTimer(entity, action, new VmInput.BackOffElapsed(epoch), delay);
             case VmAction.ScheduleSyncTimeout(var timeout, var secondary) ->
                     startTimer(entity, action, new VmInput.SyncTimedOut(secondary), timeout);
-            case VmAction.ScheduleHandOver(var timeout, var primary, var secondary, var userRequested) ->
-                    startTimer(entity, action, new VmInput.HandOver(primary, secondary, userRequested), timeout);
+            case VmAction.ScheduleHandOver(
+                            var timeout,
+                            var primary,
+                            var secondary,
+                            var userRequested) ->
+                    startTimer(
+                            entity,
+                            action,
+                            new VmInput.HandOver(primary, secondary, userRequested),
+                            timeout);
             case VmAction.ScheduleVouchExpiry(var peer) ->
                     entity.startTimer(
                             action,
@@ -412,9 +463,14 @@ final class EntityRuntime {
                 }
             }
             case ServerAction.CancelFenceAgent _ ->
-                    world.fenceAgentCalls.removeIf(call -> call.server() == server && !call.confirmedEarly());
+                    world.fenceAgentCalls.removeIf(
+                            call -> call.server() == server && !call.confirmedEarly());
             case ServerAction.ScheduleFailureExpiry(var failureNumber) ->
-                    startTimer(entity, action, new ServerInput.FailureExpired(failureNumber), LONG_TIMER);
+                    startTimer(
+                            entity,
+                            action,
+                            new ServerInput.FailureExpired(failureNumber),
+                            LONG_TIMER);
             case ServerAction.ScheduleCoolDown(var incarnation) ->
                     startTimer(entity, action, new ServerInput.CooledDown(incarnation), LONG_TIMER);
             case ServerAction.NotifyVm(var vm, var notification) ->
@@ -429,13 +485,17 @@ final class EntityRuntime {
     private void awaitLeaseExpiry(EntityInstance entity, ServerAction.AwaitLeaseExpiry leaseWait) {
         int clock = world.clocks[entity.node];
         int waitStart =
-                config.isEnabled(Rule.WAIT_FROM_THE_COMMIT) || world.unreachableSince[entity.entityId.index()] < 0
+                config.isEnabled(Rule.WAIT_FROM_THE_COMMIT)
+                                || world.unreachableSince[entity.entityId.index()] < 0
                         ? clock
                         : world.unreachableSince[entity.entityId.index()];
         entity.startTimer(
                 leaseWait,
                 new ServerInput.LeaseExpired(
-                        leaseWait.incarnation(), leaseWait.suspicionId(), "waited", Optional.empty()),
+                        leaseWait.incarnation(),
+                        leaseWait.suspicionId(),
+                        "waited",
+                        Optional.empty()),
                 waitStart + leaseWaitTicks(entity, leaseWait));
     }
 

@@ -38,7 +38,8 @@ final class EntityStateKeys {
                     new VmState.Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
             case VmState.Lockstep s -> new VmState.Lockstep(vm, s.primary(), s.secondary());
             case VmState.GoingSolo s -> new VmState.GoingSolo(vm, s.winner(), s.loser());
-            case VmState.Stopping s -> new VmState.Stopping(vm, s.runRight(), s.kill(), s.restartElsewhere());
+            case VmState.Stopping s ->
+                    new VmState.Stopping(vm, s.runRight(), s.kill(), s.restartElsewhere());
             case VmState.FailingOver s -> new VmState.FailingOver(vm, s.lostReplica());
             case VmState.BackingOff s -> new VmState.BackingOff(vm, s.lastRunRight(), s.delay());
         };
@@ -65,7 +66,8 @@ final class EntityStateKeys {
                                         Optional.empty(),
                                         List.of()));
         return vm.withFailureHistory(new Vm.FailureHistory(vm.failures(), 0, failover, List.of()))
-                .withDiskState(vm.diskState().withDiskHistory(vm.diskHistory().withoutOrphanedDisks()))
+                .withDiskState(
+                        vm.diskState().withDiskHistory(vm.diskHistory().withoutOrphanedDisks()))
                 .withProblem(Optional.empty());
     }
 

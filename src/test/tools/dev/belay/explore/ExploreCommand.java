@@ -154,8 +154,7 @@ public final class ExploreCommand implements Callable<Integer> {
             description = "Replay a trace, given inline or as a file, and print each step.")
     private String traceToReplay = "";
 
-    @CommandLine.Spec
-    private CommandLine.Model.CommandSpec spec;
+    @CommandLine.Spec private CommandLine.Model.CommandSpec spec;
 
     private long lastReportNanos;
 
@@ -164,7 +163,10 @@ public final class ExploreCommand implements Callable<Integer> {
         if (!traceToReplay.isEmpty()) {
             return replay();
         }
-        if (servers < 2 || servers > WorldConfig.MAX_SERVERS_OR_VMS || vms < 1 || vms > WorldConfig.MAX_SERVERS_OR_VMS) {
+        if (servers < 2
+                || servers > WorldConfig.MAX_SERVERS_OR_VMS
+                || vms < 1
+                || vms > WorldConfig.MAX_SERVERS_OR_VMS) {
             throw new CommandLine.ParameterException(
                     spec.commandLine(),
                     "The explorer supports 2 to 8 servers and 1 to 8 VMs, not %d and %d"
@@ -179,7 +181,8 @@ public final class ExploreCommand implements Callable<Integer> {
         if (eachRule) {
             return disableEachRule();
         }
-        disabledRules.forEach(rule -> out.printf("off: %s (safety.md %s)%n", rule, rule.ruleNumbers()));
+        disabledRules.forEach(
+                rule -> out.printf("off: %s (safety.md %s)%n", rule, rule.ruleNumbers()));
         return (depth == 0 || searchExhaustively()) && (maxSteps == 0 || searchRandomly()) ? 0 : 1;
     }
 
@@ -188,12 +191,19 @@ public final class ExploreCommand implements Callable<Integer> {
      * docs/developer/explorer.md is based on this output.
      */
     private int disableEachRule() {
-        for (var rule : mirrored ? CounterexampleSearch.mirrorRules() : CounterexampleSearch.rules(level)) {
+        for (var rule :
+                mirrored ? CounterexampleSearch.mirrorRules() : CounterexampleSearch.rules(level)) {
             var disabled = EnumSet.of(rule);
-            var config = mirrored ? CounterexampleSearch.mirroredConfig(disabled) : CounterexampleSearch.configFor(disabled);
-            var counterexample = CounterexampleSearch.search(config, seed, stepsPerRun, stepsTaken -> stepsTaken < maxSteps);
+            var config =
+                    mirrored
+                            ? CounterexampleSearch.mirroredConfig(disabled)
+                            : CounterexampleSearch.configFor(disabled);
+            var counterexample =
+                    CounterexampleSearch.search(
+                            config, seed, stepsPerRun, stepsTaken -> stepsTaken < maxSteps);
             print(
-                    counterexample.map(example ->
+                    counterexample
+                            .map(example ->
                                     "%s (%s): %d steps; seed %d, after %,d steps: %s%n    %s"
                                             .formatted(
                                                     rule,
@@ -244,7 +254,8 @@ public final class ExploreCommand implements Callable<Integer> {
                                         ? ""
                                         : ", stopped at the --states limit"));
         result.violation()
-                .ifPresent(violation -> reportViolation(Trace.of(config, false, violation), violation));
+                .ifPresent(violation ->
+                        reportViolation(Trace.of(config, false, violation), violation));
         return result.violation().isEmpty();
     }
 
@@ -280,7 +291,11 @@ public final class ExploreCommand implements Callable<Integer> {
                 lastReportNanos = now;
                 print(
                         "random: %,d runs, %,d of %,d steps, %,d steps per second"
-                                .formatted(run, stepsTaken, maxSteps, perSecond(stepsTaken, startNanos)));
+                                .formatted(
+                                        run,
+                                        stepsTaken,
+                                        maxSteps,
+                                        perSecond(stepsTaken, startNanos)));
             }
         }
         print(

@@ -117,7 +117,9 @@ final class FairScheduler {
         for (int vm = 0; vm < world.config.vms().size(); vm++) {
             takeStep(Verb.REQUEST, vm, VmRequestKind.CREATE.ordinal());
         }
-        for (int round = 0; round < 4 || (round < MAX_STARTUP_ROUNDS && !areAllReplicated()); round++) {
+        for (int round = 0;
+                round < 4 || (round < MAX_STARTUP_ROUNDS && !areAllReplicated());
+                round++) {
             runRound();
         }
     }
@@ -133,6 +135,7 @@ final class FairScheduler {
 
     /**
      * Runs rounds until every VM is in its desired state.
+     *
      * @throws InvariantViolationException if that state is not reached
      */
     void converge(Runnable beforeRound) {
@@ -162,7 +165,9 @@ final class FairScheduler {
         }
         if (world.now % 2 == 0) {
             for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
-                for (int instance = 0; instance < world.instanceCount(world.entityId(entityIndex)); instance++) {
+                for (int instance = 0;
+                        instance < world.instanceCount(world.entityId(entityIndex));
+                        instance++) {
                     takeStep(Verb.RETRY, entityIndex, instance);
                 }
             }
@@ -207,8 +212,12 @@ final class FairScheduler {
             if (isReachable && state instanceof ServerState.Suspect) {
                 takeStep(Verb.HEAR, server.index, 0);
             }
-            int timeoutTicks = hasOnlyNodeProcessCrashed(server) ? RESTART_GRACE_FACTOR * detectionTicks : detectionTicks;
-            if (unreachableTicks[server.index] >= timeoutTicks && ServerState.live(state).isPresent()) {
+            int timeoutTicks =
+                    hasOnlyNodeProcessCrashed(server)
+                            ? RESTART_GRACE_FACTOR * detectionTicks
+                            : detectionTicks;
+            if (unreachableTicks[server.index] >= timeoutTicks
+                    && ServerState.live(state).isPresent()) {
                 takeStep(Verb.MISS, server.index, 0);
             }
         }
@@ -258,7 +267,8 @@ final class FairScheduler {
             for (var server : world.servers) {
                 int workIndex = 0;
                 progressed |= detectLockstep(server);
-                while (world.isRunning(server.nodeIndex()) && server.pendingWork.size() > workIndex) {
+                while (world.isRunning(server.nodeIndex())
+                        && server.pendingWork.size() > workIndex) {
                     if (takeStep(Verb.WORK, server.index, workIndex, 0)) {
                         progressed = true;
                     } else {

@@ -78,7 +78,8 @@ final class HypervisorModel {
     }
 
     private boolean ignoresLease(QemuModel qemu) {
-        return qemu.role().isLockstepConfirmed() && !server.config.isEnabled(Rule.LEASH_IN_LOCKSTEP);
+        return qemu.role().isLockstepConfirmed()
+                && !server.config.isEnabled(Rule.LEASH_IN_LOCKSTEP);
     }
 
     void extendDeadlines(World world, Incarnation incarnation, int deadline) {
@@ -91,8 +92,10 @@ final class HypervisorModel {
                 if (qemu.paused()) {
                     new PairModel(world, server).onResumed(qemu);
                 }
-                this.qemus.replaceAll(
-                        current -> current.runRight().equals(qemu.runRight()) ? current.extendedByGrant(deadline) : current);
+                this.qemus.replaceAll(current ->
+                        current.runRight().equals(qemu.runRight())
+                                ? current.extendedByGrant(deadline)
+                                : current);
             }
         }
     }
@@ -138,13 +141,15 @@ final class HypervisorModel {
                 kill(world, qemu, VmInput.Cause.DIED);
             }
         }
-        unreportedExits.removeIf(runRight -> runRight.vm().equals(vm) && !runRight.epoch().isAfter(upTo));
+        unreportedExits.removeIf(
+                runRight -> runRight.vm().equals(vm) && !runRight.epoch().isAfter(upTo));
     }
 
     /**
      * Completes a pending operation.
+     *
      * @param outcome 0 for success, 1 for failure, or 2 for a failure that leaves a process or
-     * partial state behind
+     *     partial state behind
      */
     void complete(World world, PendingWork work, int outcome) {
         // Sync and GoSolo have several stages, and stay pending until their last stage completes.
@@ -153,7 +158,8 @@ final class HypervisorModel {
         }
         switch (work) {
             case PendingWork.Reattach() -> reattachAll(world, outcome);
-            case PendingWork.Launch(var runRight, var history) -> launch(world, runRight, history, outcome);
+            case PendingWork.Launch(var runRight, var history) ->
+                    launch(world, runRight, history, outcome);
             case PendingWork.Terminate(var runRight, _) -> {
                 boolean succeeded = outcome == 0;
                 if (succeeded) {
@@ -164,7 +170,8 @@ final class HypervisorModel {
                         world,
                         succeeded || !server.config.isEnabled(Rule.END_BEFORE_GONE)
                                 ? new ReplicaInput.StopCompleted(runRight)
-                                : new ReplicaInput.StopFailed(runRight, "the process did not exit"));
+                                : new ReplicaInput.StopFailed(
+                                        runRight, "the process did not exit"));
             }
             case PendingWork.CleanUp() -> {
                 if (outcome != 0) {
@@ -177,11 +184,14 @@ final class HypervisorModel {
                 server.onIncarnationInput(world, new IncarnationInput.CleanupCompleted());
             }
             case PendingWork.Notify(var input) -> server.onReplicaInput(world, input);
-            case PendingWork.PrepareSecondary prepare -> new PairModel(world, server).prepare(prepare, outcome);
-            case PendingWork.AwaitSync await -> new PairModel(world, server).reportSyncStatus(await, outcome);
+            case PendingWork.PrepareSecondary prepare ->
+                    new PairModel(world, server).prepare(prepare, outcome);
+            case PendingWork.AwaitSync await ->
+                    new PairModel(world, server).reportSyncStatus(await, outcome);
             case PendingWork.Sync sync -> new PairModel(world, server).advanceSync(sync, outcome);
             case PendingWork.GoSolo goSolo -> new PairModel(world, server).goSolo(goSolo, outcome);
-            case PendingWork.BorrowDisks borrow -> new PairModel(world, server).borrow(borrow, outcome);
+            case PendingWork.BorrowDisks borrow ->
+                    new PairModel(world, server).borrow(borrow, outcome);
             case PendingWork.UndoSync undo -> new PairModel(world, server).undoSync(undo, outcome);
         }
     }
@@ -206,7 +216,8 @@ final class HypervisorModel {
         for (var qemu : List.copyOf(qemus)) {
             server.onReplicaInput(
                     world,
-                    new ReplicaInput.Discovered(qemu.runRight(), true, "it runs", reattach(qemu).persistedRole()));
+                    new ReplicaInput.Discovered(
+                            qemu.runRight(), true, "it runs", reattach(qemu).persistedRole()));
         }
         for (var runRight : List.copyOf(unreportedExits)) {
             server.onReplicaInput(world, new ReplicaInput.Discovered(runRight, false, "it ended"));
@@ -227,7 +238,8 @@ final class HypervisorModel {
                         || role instanceof QemuRole.MigrationReceived
                         || role instanceof QemuRole.MigratedToLender;
         update(qemu.withOutputBlocked(blocksOutput));
-        if (role instanceof QemuRole.Borrowing && !server.config.isEnabled(Rule.OWN_DISK_STAYS_OUT)) {
+        if (role instanceof QemuRole.Borrowing
+                && !server.config.isEnabled(Rule.OWN_DISK_STAYS_OUT)) {
             update(qemu.withRole(QemuRole.ALONE));
             return QemuRole.ALONE;
         }
@@ -248,7 +260,8 @@ final class HypervisorModel {
         }
         if (outcome == 1) {
             reportStartFailure(world, runRight, "it could not", true);
-        } else if (deadline <= clock || server.cleanedUpIncarnations.contains(runRight.incarnation())) {
+        } else if (deadline <= clock
+                || server.cleanedUpIncarnations.contains(runRight.incarnation())) {
             reportStartFailure(world, runRight, "no live lease", true);
         } else if (hasNewerEpoch(runRight)) {
             reportStartFailure(world, runRight, "it comes too late", false);
@@ -301,8 +314,10 @@ final class HypervisorModel {
         return ready;
     }
 
-    private void reportStartFailure(World world, RunRight runRight, String reason, boolean neverRan) {
-        server.onReplicaInput(world, new ReplicaInput.StartFailed(runRight, reason, true, neverRan));
+    private void reportStartFailure(
+            World world, RunRight runRight, String reason, boolean neverRan) {
+        server.onReplicaInput(
+                world, new ReplicaInput.StartFailed(runRight, reason, true, neverRan));
     }
 
     List<Object> stateKey(int clock) {

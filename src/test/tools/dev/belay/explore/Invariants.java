@@ -5,8 +5,8 @@ import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -49,7 +49,8 @@ final class Invariants {
                     continue;
                 }
                 if (server.hypervisor.isActive(world, qemu)) {
-                    activeReplica = requireUnique(activeReplica, qemu.runRight(), "two active copies");
+                    activeReplica =
+                            requireUnique(activeReplica, qemu.runRight(), "two active copies");
                     checkOutputAllowed(world, server, qemu);
                 }
                 if (world.config.hasSharedDisks()
@@ -63,7 +64,8 @@ final class Invariants {
         if (world.config.hasPairs()
                 && world.journal.vm(vm) instanceof VmState.Present
                 && !world.diskCopies.hasUpToDateCopy(vm)) {
-            throw new InvariantViolationException("no disk copy has all acknowledged writes: " + name);
+            throw new InvariantViolationException(
+                    "no disk copy has all acknowledged writes: " + name);
         }
         if (world.config.hasPairs() && world.journal.vm(vm) instanceof VmState.Present state) {
             for (var server : state.vm().upToDateServers()) {
@@ -77,7 +79,8 @@ final class Invariants {
     private static void checkMirrorIsUpToDate(World world, VmState.Present state, int vm) {
         var mirror =
                 state instanceof VmState.Running r ? r.vm().mirror() : Optional.<RunRight>empty();
-        if (mirror.isPresent() && world.diskCopies.isStale(world.config.serverIndex(mirror.get().server()), vm)) {
+        if (mirror.isPresent()
+                && world.diskCopies.isStale(world.config.serverIndex(mirror.get().server()), vm)) {
             throw new InvariantViolationException(
                     "%s and its copy on %s: that lacks an acknowledged write"
                             .formatted(world.config.vms().get(vm), mirror.get().server()));
@@ -96,7 +99,8 @@ final class Invariants {
         }
     }
 
-    private static RunRight requireUnique(@Nullable RunRight first, RunRight second, String violation) {
+    private static RunRight requireUnique(
+            @Nullable RunRight first, RunRight second, String violation) {
         if (first != null) {
             throw new InvariantViolationException(violation + ": " + first + " and " + second);
         }
@@ -110,7 +114,8 @@ final class Invariants {
     static void checkOutputAllowed(World world, ServerModel server, QemuModel qemu) {
         var state = world.journal.vm(world.config.vmIndex(qemu.runRight().vm()));
         var currentRunRight = RunRights.current(state);
-        if (!(world.config.hasPairs() || world.config.allowsMaintenance()) || currentRunRight.isEmpty()) {
+        if (!(world.config.hasPairs() || world.config.allowsMaintenance())
+                || currentRunRight.isEmpty()) {
             checkNotSuperseded(qemu.runRight(), JournalModel.epoch(state));
             return;
         }
@@ -121,7 +126,8 @@ final class Invariants {
                 && !inLockstepWithCurrent
                 && !qemu.runRight().epoch().isAfter(JournalModel.epoch(state))) {
             throw new InvariantViolationException(
-                    "%s is heard although %s has the right".formatted(qemu.runRight(), currentRunRight.get()));
+                    "%s is heard although %s has the right"
+                            .formatted(qemu.runRight(), currentRunRight.get()));
         }
     }
 
@@ -153,7 +159,9 @@ final class Invariants {
      */
     static Optional<String> livenessViolation(World world) {
         var deviations = findDeviations(world);
-        return deviations.isEmpty() ? Optional.empty() : Optional.of(LIVENESS_VIOLATION + ": " + deviations);
+        return deviations.isEmpty()
+                ? Optional.empty()
+                : Optional.of(LIVENESS_VIOLATION + ": " + deviations);
     }
 
     private static List<String> findDeviations(World world) {
@@ -194,7 +202,12 @@ final class Invariants {
                 if (isRunning != isExpected || isReserved != isExpected) {
                     problems.add(
                             "%s on %s: expected %s, running %s, memory reserved %s"
-                                    .formatted(name, server.name(), isExpected, isRunning, isReserved));
+                                    .formatted(
+                                            name,
+                                            server.name(),
+                                            isExpected,
+                                            isRunning,
+                                            isReserved));
                 }
             }
         }

@@ -130,7 +130,8 @@ final class JournalModel {
 
     /** Returns whether this incarnation is the latest and is not fenced. */
     boolean isCurrent(int server, Incarnation incarnation) {
-        return incarnation.equals(latestIncarnations[server]) && incarnation.isAfter(fencedIncarnations[server]);
+        return incarnation.equals(latestIncarnations[server])
+                && incarnation.isAfter(fencedIncarnations[server]);
     }
 
     boolean isSuspect(int server, Incarnation incarnation) {
@@ -180,6 +181,7 @@ final class JournalModel {
 
     /**
      * Appends the events atomically.
+     *
      * @return null on success, otherwise the reason for the rejection
      * @throws InvariantViolationException if a stored event violates an invariant
      */

@@ -27,6 +27,7 @@ sealed interface Message {
 
     /**
      * The journal's reply to a lease request.
+     *
      * @param requestedAt the time of the request on the server's clock
      */
     record LeaseReply(int server, Incarnation incarnation, boolean granted, int requestedAt)

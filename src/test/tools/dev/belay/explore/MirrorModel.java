@@ -26,8 +26,11 @@ final class MirrorModel {
         var mirrorServer = world.servers[world.config.serverIndex(mirrorOf(qemu).server())];
         boolean isLinkOpen =
                 !(qemu.role() instanceof QemuRole.Mirrored(_, var mirrorLost) && mirrorLost)
-                        && !(qemu.role() instanceof QemuRole.Borrowing(_, var lenderLost) && lenderLost);
-        return isLinkOpen && world.areConnected(localServer.index, mirrorServer.index) ? mirrorServer : null;
+                        && !(qemu.role() instanceof QemuRole.Borrowing(_, var lenderLost)
+                                && lenderLost);
+        return isLinkOpen && world.areConnected(localServer.index, mirrorServer.index)
+                ? mirrorServer
+                : null;
     }
 
     boolean canReachMirror(QemuModel qemu) {
@@ -42,7 +45,8 @@ final class MirrorModel {
 
     /** Throws if the guest's write would reach a disk that another running guest also uses. */
     void checkForSecondWriter(QemuModel qemu) {
-        var mirrorServer = world.config.isEnabled(Rule.LOCKED_OUT) ? null : reachableMirrorServer(qemu);
+        var mirrorServer =
+                world.config.isEnabled(Rule.LOCKED_OUT) ? null : reachableMirrorServer(qemu);
         if (mirrorServer == null) {
             return;
         }
@@ -79,7 +83,9 @@ final class MirrorModel {
      * reported. Unlike a heartbeat timeout, this does not close the connection.
      */
     boolean checkReplication(QemuModel qemu, boolean spuriousFailure) {
-        if (qemu.isStopped() || localServer.hasProblem(qemu.runRight()) || (!spuriousFailure && canReachMirror(qemu))) {
+        if (qemu.isStopped()
+                || localServer.hasProblem(qemu.runRight())
+                || (!spuriousFailure && canReachMirror(qemu))) {
             return false;
         }
         localServer.onReplicaInput(

@@ -17,12 +17,13 @@ final class NodeSteps {
         this.entityRuntime = entityRuntime;
     }
 
-
     boolean applyNodeStep(Step step) {
         int node = step.a();
         return switch (step.verb()) {
-            case CRASH -> world.jvmStates[node] != JvmState.DOWN && world.hasPower(node) && crash(node);
-            case START -> world.jvmStates[node] == JvmState.DOWN && world.hasPower(node) && start(node);
+            case CRASH ->
+                    world.jvmStates[node] != JvmState.DOWN && world.hasPower(node) && crash(node);
+            case START ->
+                    world.jvmStates[node] == JvmState.DOWN && world.hasPower(node) && start(node);
             case FREEZE -> changeJvmState(node, JvmState.UP, JvmState.PAUSED);
             case THAW -> changeJvmState(node, JvmState.PAUSED, JvmState.UP);
             case POWER_OFF -> world.servers[node].poweredOn && powerOff(world.servers[node]);
@@ -39,7 +40,9 @@ final class NodeSteps {
                 yield true;
             }
             case MEND -> {
-                boolean wasCut = world.isDisconnected(node) || world.partitions[node] != World.MAIN_PARTITION;
+                boolean wasCut =
+                        world.isDisconnected(node)
+                                || world.partitions[node] != World.MAIN_PARTITION;
                 world.partitions[node] = World.MAIN_PARTITION;
                 world.outboundCut[node] = false;
                 world.inboundCut[node] = false;
@@ -47,7 +50,10 @@ final class NodeSteps {
             }
             case ISLAND -> {
                 int before = world.partitions[node];
-                world.partitions[node] = step.b() == 1 ? World.MAIN_PARTITION | World.ISOLATED_PARTITION : World.ISOLATED_PARTITION;
+                world.partitions[node] =
+                        step.b() == 1
+                                ? World.MAIN_PARTITION | World.ISOLATED_PARTITION
+                                : World.ISOLATED_PARTITION;
                 yield before != world.partitions[node];
             }
             case SLIP -> driftClock(node, step.b());
@@ -106,7 +112,6 @@ final class NodeSteps {
         return true;
     }
 
-
     boolean applyProcessStep(Step step) {
         var server = world.servers[step.a()];
         var qemus = server.hypervisor.qemus;
@@ -128,8 +133,18 @@ final class NodeSteps {
                             step.b(),
                             qemu,
                             qemu.afterSigcont(world.config.isEnabled(Rule.STAYS_PAUSED)));
-            case STOP_LEASH -> replace(qemus, step.b(), qemu, qemu.withWatchdog(QemuModel.WatchdogState.STOPPED));
-            case CONTINUE_LEASH -> replace(qemus, step.b(), qemu, qemu.withWatchdog(QemuModel.WatchdogState.RUNNING));
+            case STOP_LEASH ->
+                    replace(
+                            qemus,
+                            step.b(),
+                            qemu,
+                            qemu.withWatchdog(QemuModel.WatchdogState.STOPPED));
+            case CONTINUE_LEASH ->
+                    replace(
+                            qemus,
+                            step.b(),
+                            qemu,
+                            qemu.withWatchdog(QemuModel.WatchdogState.RUNNING));
             case KILL_LEASH -> {
                 // The watchdog ("leash") is QEMU's parent. If the watchdog dies, the kernel kills
                 // QEMU.
@@ -161,7 +176,8 @@ final class NodeSteps {
         };
     }
 
-    private static boolean replace(List<QemuModel> qemus, int index, QemuModel before, QemuModel after) {
+    private static boolean replace(
+            List<QemuModel> qemus, int index, QemuModel before, QemuModel after) {
         qemus.set(index, after);
         return !before.equals(after);
     }
@@ -183,7 +199,9 @@ final class NodeSteps {
                         .withWatchdog(
                                 qemu.watchdog() == QemuModel.WatchdogState.KILLED
                                         ? QemuModel.WatchdogState.KILLED
-                                        : suspended ? QemuModel.WatchdogState.STOPPED : QemuModel.WatchdogState.RUNNING));
+                                        : suspended
+                                                ? QemuModel.WatchdogState.STOPPED
+                                                : QemuModel.WatchdogState.RUNNING));
         return true;
     }
 }

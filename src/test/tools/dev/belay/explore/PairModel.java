@@ -20,9 +20,11 @@ import org.jspecify.annotations.Nullable;
  * outcome} of 0 simulates success, and 1 and 2 simulate different failures.
  */
 final class PairModel {
-    private static final PairAddress LOCKSTEP_ADDRESS = new PairAddress("192.0.2.1", 1, 2, List.of());
+    private static final PairAddress LOCKSTEP_ADDRESS =
+            new PairAddress("192.0.2.1", 1, 2, List.of());
     private static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("192.0.2.1", 2);
-    private static final PairAddress MIGRATION_ADDRESS = PairAddress.forMigration("192.0.2.1", 1, 2);
+    private static final PairAddress MIGRATION_ADDRESS =
+            PairAddress.forMigration("192.0.2.1", 1, 2);
 
     private final World world;
     private final ServerModel localServer;
@@ -52,7 +54,10 @@ final class PairModel {
     /** Returns whether the replica is connected to its peer, even if either is paused. */
     boolean isConnected(QemuModel qemu) {
         var peerRunRight = qemu.role().peer();
-        var peer = peerRunRight.isPresent() && canReach(peerRunRight.get()) ? findOnAnyServer(peerRunRight.get()) : null;
+        var peer =
+                peerRunRight.isPresent() && canReach(peerRunRight.get())
+                        ? findOnAnyServer(peerRunRight.get())
+                        : null;
         return peer != null
                 && peer.role().peer().filter(qemu.runRight()::equals).isPresent()
                 && (qemu.role().isPrimary()
@@ -63,18 +68,22 @@ final class PairModel {
     private boolean isReplicating(QemuModel qemu) {
         return isConnected(qemu)
                 && !qemu.isStopped()
-                && !Objects.requireNonNull(findOnAnyServer(qemu.role().peer().orElseThrow())).isStopped();
+                && !Objects.requireNonNull(findOnAnyServer(qemu.role().peer().orElseThrow()))
+                        .isStopped();
     }
 
     /** Returns whether the guest's output reaches its tap device. */
     boolean emitsOutput(QemuModel qemu) {
         return switch (qemu.role()) {
-            case QemuRole.Alone _, QemuRole.SyncSource _, QemuRole.TakingOver _ -> !qemu.isStopped();
+            case QemuRole.Alone _, QemuRole.SyncSource _, QemuRole.TakingOver _ ->
+                    !qemu.isStopped();
             case QemuRole.UnconfirmedPrimary _, QemuRole.Primary _ ->
                     !qemu.isStopped()
-                            && (isReplicating(qemu) || !world.config.isEnabled(Rule.HELD_FOR_THE_SECOND));
+                            && (isReplicating(qemu)
+                                    || !world.config.isEnabled(Rule.HELD_FOR_THE_SECOND));
             // Losing a mirror blocks only disk writes. The guest keeps running.
-            case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.Borrowing _ -> !qemu.isStopped();
+            case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.Borrowing _ ->
+                    !qemu.isStopped();
             case QemuRole.SyncTarget _,
                     QemuRole.UnconfirmedSecondary _,
                     QemuRole.Secondary _,
@@ -94,10 +103,14 @@ final class PairModel {
     void write(QemuModel qemu) {
         int vm = world.config.vmIndex(qemu.runRight().vm());
         var role = qemu.role();
-        if (qemu.isStopped() || role.hasNoGuest() || role.isSecondary() || role.isPausedForMigration()) {
+        if (qemu.isStopped()
+                || role.hasNoGuest()
+                || role.isSecondary()
+                || role.isPausedForMigration()) {
             return;
         }
-        if (!(role instanceof QemuRole.Borrowing) || new MirrorModel(world, localServer).canReachMirror(qemu)) {
+        if (!(role instanceof QemuRole.Borrowing)
+                || new MirrorModel(world, localServer).canReachMirror(qemu)) {
             world.diskCopies.write(diskServerIndex(qemu), vm);
         }
         if (role.waitsForMirror()) {
@@ -114,7 +127,8 @@ final class PairModel {
         if (peer != null
                 && !peer.role().isSecondary()
                 && !(peer.role() instanceof QemuRole.SyncTarget)) {
-            throw new InvariantViolationException("two writers of one disk: " + qemu.runRight() + " and " + secondary);
+            throw new InvariantViolationException(
+                    "two writers of one disk: " + qemu.runRight() + " and " + secondary);
         }
     }
 
@@ -125,12 +139,16 @@ final class PairModel {
     /** Acknowledges the guest's writes to clients, if its output can reach them. */
     void acknowledgeWrites(QemuModel qemu) {
         int vm = world.config.vmIndex(qemu.runRight().vm());
-        if (qemu.role().waitsForMirror() && !new MirrorModel(world, localServer).replicateWrites(qemu)) {
+        if (qemu.role().waitsForMirror()
+                && !new MirrorModel(world, localServer).replicateWrites(qemu)) {
             return;
         }
         boolean bypassesBuffer = qemu.role().isPrimary() && !world.config.isEnabled(Rule.ONLY_IPV4);
         boolean isActive = localServer.hypervisor.isActive(world, qemu);
-        if (!isActive && !(bypassesBuffer && localServer.hypervisor.isOutputOpen(world, qemu) && !qemu.isStopped())) {
+        if (!isActive
+                && !(bypassesBuffer
+                        && localServer.hypervisor.isOutputOpen(world, qemu)
+                        && !qemu.isStopped())) {
             return;
         }
         if (!bypassesBuffer && isConnected(qemu)) {
@@ -142,7 +160,9 @@ final class PairModel {
 
     /** Returns the index of the server whose disk the guest uses. */
     private int diskServerIndex(QemuModel qemu) {
-        return qemu.role() instanceof QemuRole.Borrowing ? peerServer(qemu).index : localServer.index;
+        return qemu.role() instanceof QemuRole.Borrowing
+                ? peerServer(qemu).index
+                : localServer.index;
     }
 
     void checkNoAcknowledgedWriteLost(RunRight runRight, String action) {
@@ -151,7 +171,8 @@ final class PairModel {
 
     private void checkNoAcknowledgedWriteLost(RunRight runRight, int serverIndex, String action) {
         if (world.diskCopies.isStale(serverIndex, world.config.vmIndex(runRight.vm()))) {
-            throw new InvariantViolationException("%s %s without an acknowledged write".formatted(runRight, action));
+            throw new InvariantViolationException(
+                    "%s %s without an acknowledged write".formatted(runRight, action));
         }
     }
 
@@ -192,7 +213,9 @@ final class PairModel {
             localServer.hypervisor.killUpToEpoch(world, runRight.vm(), runRight.epoch());
             if (world.config.hasPairs()
                     && !world.diskCopies.recreate(
-                            localServer.index, world.config.vmIndex(runRight.vm()), runRight.epoch())) {
+                            localServer.index,
+                            world.config.vmIndex(runRight.vm()),
+                            runRight.epoch())) {
                 report(new ReplicaInput.StartFailed(runRight, "its disks were whole", true, true));
                 return;
             }
@@ -200,8 +223,10 @@ final class PairModel {
             qemus.add(QemuModel.awaitingSync(runRight, outcome == 2, leaseExpiry, role));
             report(
                     outcome == 2
-                            ? new ReplicaInput.StartFailed(runRight, "no answer in time", true, true)
-                            : new ReplicaInput.SecondaryPrepared(runRight, work.primary(), address));
+                            ? new ReplicaInput.StartFailed(
+                                    runRight, "no answer in time", true, true)
+                            : new ReplicaInput.SecondaryPrepared(
+                                    runRight, work.primary(), address));
         }
     }
 
@@ -229,8 +254,13 @@ final class PairModel {
                         && !peer.isStopped()
                         && !qemu.isStopped()
                         && peer.role().equals(new QemuRole.MirrorAwaitingGuest(work.runRight()));
-        if (peer != null && isTargetReady && outcome != 1 && qemu.role() instanceof QemuRole.Borrowing) {
-            serverOf(work.secondary()).hypervisor.update(peer.withRole(new QemuRole.MigrationReceived(work.runRight())));
+        if (peer != null
+                && isTargetReady
+                && outcome != 1
+                && qemu.role() instanceof QemuRole.Borrowing) {
+            serverOf(work.secondary())
+                    .hypervisor
+                    .update(peer.withRole(new QemuRole.MigrationReceived(work.runRight())));
             if (outcome == 0) {
                 updateQemu(qemu.withRole(new QemuRole.MigratedToLender(work.secondary())));
             }
@@ -239,7 +269,8 @@ final class PairModel {
         var current = Objects.requireNonNull(localServer.hypervisor.find(work.runRight()));
         report(
                 current.role() instanceof QemuRole.MigratedToLender
-                        ? new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of())
+                        ? new ReplicaInput.SyncCompleted(
+                                work.runRight(), work.secondary(), List.of())
                         : new ReplicaInput.SyncFailed(
                                 work.runRight(), work.secondary(), "it broke off", true));
     }
@@ -260,7 +291,10 @@ final class PairModel {
             report(new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of()));
         } else if (outcome == 2 || qemu.isStopped()) {
             boolean wasModified = work.started() || qemu.role().peer().isPresent();
-            failSync(work, wasModified ? null : qemu.withRole(new QemuRole.SyncSource(work.secondary())), false);
+            failSync(
+                    work,
+                    wasModified ? null : qemu.withRole(new QemuRole.SyncSource(work.secondary())),
+                    false);
         } else if (outcome == 1) {
             failSync(work, asStandalone(qemu), true);
         } else if (!work.started()) {
@@ -277,7 +311,8 @@ final class PairModel {
     }
 
     private void startSync(PendingWork.Sync work, QemuModel qemu) {
-        boolean hasLease = localServer.leaseExpiryFor(world, work.runRight()) > localServer.clock(world);
+        boolean hasLease =
+                localServer.leaseExpiryFor(world, work.runRight()) > localServer.clock(world);
         if (!hasLease || !isSecondaryReady(work)) {
             failSync(work, qemu, true);
             return;
@@ -285,7 +320,9 @@ final class PairModel {
         updateQemu(qemu.withRole(new QemuRole.SyncSource(work.secondary())));
         localServer.pendingWork.remove(new PendingWork.UndoSync(work.runRight()));
         localServer.pendingWork.set(localServer.pendingWork.indexOf(work), work.asStarted());
-        report(new ReplicaInput.SyncProgressed(work.runRight(), work.secondary(), SyncStage.MEMORY, 0));
+        report(
+                new ReplicaInput.SyncProgressed(
+                        work.runRight(), work.secondary(), SyncStage.MEMORY, 0));
     }
 
     private boolean isSecondaryReady(PendingWork.Sync work) {
@@ -328,7 +365,8 @@ final class PairModel {
             return false;
         }
         updateQemu(qemu.withRole(new QemuRole.Secondary(primary)));
-        world.diskCopies.markSynced(localServer.index, world.config.vmIndex(runRight.vm()), runRight.epoch());
+        world.diskCopies.markSynced(
+                localServer.index, world.config.vmIndex(runRight.vm()), runRight.epoch());
         return true;
     }
 
@@ -355,7 +393,9 @@ final class PairModel {
         if (qemu.role().equals(new QemuRole.Mirror(work.primary()))
                 || qemu.role().equals(new QemuRole.MigrationReceived(work.primary()))) {
             world.diskCopies.markSynced(
-                    localServer.index, world.config.vmIndex(work.runRight().vm()), work.runRight().epoch());
+                    localServer.index,
+                    world.config.vmIndex(work.runRight().vm()),
+                    work.runRight().epoch());
             report(new ReplicaInput.SecondaryInSync(work.runRight(), work.primary()));
         } else if (qemu.role().equals(new QemuRole.Secondary(work.primary()))) {
             report(new ReplicaInput.SecondaryInSync(work.runRight(), work.primary()));
@@ -380,7 +420,9 @@ final class PairModel {
         if (updated != null) {
             updateQemu(updated);
         }
-        report(new ReplicaInput.SyncFailed(work.runRight(), work.secondary(), "it broke off", rolledBack));
+        report(
+                new ReplicaInput.SyncFailed(
+                        work.runRight(), work.secondary(), "it broke off", rolledBack));
     }
 
     /** Switches the guest from the local disk to its mirror. */
@@ -438,8 +480,8 @@ final class PairModel {
     void goSolo(PendingWork.GoSolo work, int outcome) {
         var runRight = work.runRight();
         // Continuing alone cancels any sync in progress.
-        localServer.pendingWork.removeIf(
-                pending -> pending instanceof PendingWork.Sync sync && sync.runRight().equals(runRight));
+        localServer.pendingWork.removeIf(pending ->
+                pending instanceof PendingWork.Sync sync && sync.runRight().equals(runRight));
         var qemu = localServer.hypervisor.find(runRight);
         if (qemu != null && !qemu.role().peer().filter(work.loser()::equals).isPresent()) {
             completeSolo(work);
@@ -451,7 +493,8 @@ final class PairModel {
                 || qemu.isStopped()
                 || leaseExpiry <= localServer.clock(world)
                 || qemu.role().hasNoGuest()
-                || (qemu.role() instanceof QemuRole.MigrationReceived && world.isLockedElsewhere(localServer, runRight.vm()))) {
+                || (qemu.role() instanceof QemuRole.MigrationReceived
+                        && world.isLockedElsewhere(localServer, runRight.vm()))) {
             localServer.pendingWork.remove(work);
             report(new ReplicaInput.GoSoloFailed(runRight, work.loser(), "it could not"));
             return;
@@ -476,7 +519,8 @@ final class PairModel {
         checkNoAcknowledgedWriteLost(work.runRight(), "goes on alone");
         if (qemu.role().isSecondary()) {
             world.diskCopies.takeOver(localServer.index, vm);
-            updateQemu(qemu.withRole(new QemuRole.TakingOver(work.loser())).withOutputBlocked(false));
+            updateQemu(
+                    qemu.withRole(new QemuRole.TakingOver(work.loser())).withOutputBlocked(false));
         } else {
             updateQemu(asStandalone(qemu));
             completeSolo(work);
@@ -507,7 +551,8 @@ final class PairModel {
         if (qemu.isStopped()) {
             report(
                     new ReplicaInput.ProblemDetected(
-                            qemu.runRight(), new VmInput.ReplicaHung(qemu.runRight(), "no answer")));
+                            qemu.runRight(),
+                            new VmInput.ReplicaHung(qemu.runRight(), "no answer")));
             return true;
         }
         if (!spuriousFailure && isConnected(qemu)) {

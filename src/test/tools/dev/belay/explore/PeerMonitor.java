@@ -8,12 +8,14 @@ import java.util.Optional;
 /**
  * Models how a replica monitors its peer's heartbeats. It wraps the production {@link
  * PeerSilenceDetector}, with one second per tick.
+ *
  * @param detector empty on a secondary until the first heartbeat arrives, because the primary may
- * not be in lockstep yet
+ *     not be in lockstep yet
  * @param pendingVouch the tick at which this replica asked its peer to vouch (to confirm that
- * lockstep is intact), if the reply is still in flight
+ *     lockstep is intact), if the reply is still in flight
  */
-record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Optional<Integer> pendingVouch) {
+record PeerMonitor(
+        ActivePair pair, Optional<PeerSilenceDetector> detector, Optional<Integer> pendingVouch) {
     private static final Duration TIMEOUT = Duration.ofSeconds(WorldConfig.HEARTBEAT_TIMEOUT_TICKS);
 
     record CheckResult(PeerMonitor next, boolean becameSilent) {}
@@ -21,7 +23,9 @@ record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Opti
     static PeerMonitor of(ActivePair pair, int clock) {
         return new PeerMonitor(
                 pair,
-                pair.isPrimary() ? Optional.of(PeerSilenceDetector.startingAt(toDuration(clock))) : Optional.empty(),
+                pair.isPrimary()
+                        ? Optional.of(PeerSilenceDetector.startingAt(toDuration(clock)))
+                        : Optional.empty(),
                 Optional.empty());
     }
 
@@ -48,7 +52,8 @@ record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Opti
         if (heartbeatReceived) {
             return new CheckResult(
                     with(
-                            detector.map(current -> current.onHeartbeat(now).check(now, TIMEOUT).next())
+                            detector.map(current ->
+                                            current.onHeartbeat(now).check(now, TIMEOUT).next())
                                     .orElseGet(() -> PeerSilenceDetector.startingAt(now))),
                     false);
         }
@@ -77,11 +82,14 @@ record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Opti
                 pair,
                 detector.map(current ->
                         new PeerSilenceDetector(
-                                elapsed(clock, current.lastHeartbeatAt()), elapsed(clock, current.lastCheckAt()), current.reported())),
+                                elapsed(clock, current.lastHeartbeatAt()),
+                                elapsed(clock, current.lastCheckAt()),
+                                current.reported())),
                 pendingVouch.map(requestedAt -> Math.max(0, requestedAt + leaseTicks - clock)));
     }
 
     private static Duration elapsed(int clock, Duration since) {
-        return toDuration(Math.min(WorldConfig.HEARTBEAT_TIMEOUT_TICKS + 1, clock - (int) since.toSeconds()));
+        return toDuration(
+                Math.min(WorldConfig.HEARTBEAT_TIMEOUT_TICKS + 1, clock - (int) since.toSeconds()));
     }
 }

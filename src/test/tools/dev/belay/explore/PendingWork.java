@@ -21,7 +21,8 @@ sealed interface PendingWork {
     record CleanUp() implements PendingWork {}
 
     /** Starts a secondary that waits for its primary. */
-    record PrepareSecondary(RunRight runRight, RunRight primary, PairPurpose purpose) implements PendingWork {}
+    record PrepareSecondary(RunRight runRight, RunRight primary, PairPurpose purpose)
+            implements PendingWork {}
 
     /**
      * Waits on the secondary's server for the sync to complete, and then reports the completion.

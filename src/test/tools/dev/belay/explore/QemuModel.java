@@ -7,8 +7,9 @@ import io.soabase.recordbuilder.core.RecordBuilder;
  * Models one replica together with its watchdog. A replica is a VM's process on one server: QEMU,
  * or the storage daemon of a disk mirror. The watchdog is its parent process, and pauses or kills
  * it when the server's lease expires.
+ *
  * @param starting whether the start is unfinished. A node process that restarts kills such
- * replicas.
+ *     replicas.
  * @param suspended whether an injected SIGSTOP has stopped the replica
  * @param paused whether the watchdog has paused the replica
  * @param watchdog the watchdog's state. A stopped watchdog neither fires nor receives lease grants.
@@ -16,7 +17,7 @@ import io.soabase.recordbuilder.core.RecordBuilder;
  * @param outputOpenUntil the tick until which the packet filter passes guest output
  * @param outputBlocked whether output is blocked regardless of the lease
  * @param lockstepCommitted whether the server has been notified that the journal has recorded
- * lockstep
+ *     lockstep
  */
 @RecordBuilder
 record QemuModel(
@@ -53,9 +54,19 @@ record QemuModel(
                 false);
     }
 
-    static QemuModel awaitingSync(RunRight runRight, boolean starting, int leaseExpiry, QemuRole role) {
+    static QemuModel awaitingSync(
+            RunRight runRight, boolean starting, int leaseExpiry, QemuRole role) {
         return new QemuModel(
-                runRight, starting, false, false, WatchdogState.RUNNING, leaseExpiry, leaseExpiry, role, true, false);
+                runRight,
+                starting,
+                false,
+                false,
+                WatchdogState.RUNNING,
+                leaseExpiry,
+                leaseExpiry,
+                role,
+                true,
+                false);
     }
 
     boolean isStopped() {
@@ -63,20 +74,52 @@ record QemuModel(
     }
 
     QemuModel withSuspended(boolean value) {
-        return new QemuModel(runRight, starting, value, paused, watchdog, deadline, outputOpenUntil, role, outputBlocked, lockstepCommitted);
+        return new QemuModel(
+                runRight,
+                starting,
+                value,
+                paused,
+                watchdog,
+                deadline,
+                outputOpenUntil,
+                role,
+                outputBlocked,
+                lockstepCommitted);
     }
 
     QemuModel withPaused(boolean value) {
-        return new QemuModel(runRight, starting, suspended, value, watchdog, deadline, outputOpenUntil, role, outputBlocked, lockstepCommitted);
+        return new QemuModel(
+                runRight,
+                starting,
+                suspended,
+                value,
+                watchdog,
+                deadline,
+                outputOpenUntil,
+                role,
+                outputBlocked,
+                lockstepCommitted);
     }
 
     /** Returns whether the watchdog pauses the replica at its deadline, instead of killing it. */
     boolean mayBePaused() {
-        return !starting && !(role instanceof QemuRole.SyncTarget || role instanceof QemuRole.UnconfirmedSecondary);
+        return !starting
+                && !(role instanceof QemuRole.SyncTarget
+                        || role instanceof QemuRole.UnconfirmedSecondary);
     }
 
     QemuModel withWatchdog(WatchdogState value) {
-        return new QemuModel(runRight, starting, suspended, paused, value, deadline, outputOpenUntil, role, outputBlocked, lockstepCommitted);
+        return new QemuModel(
+                runRight,
+                starting,
+                suspended,
+                paused,
+                value,
+                deadline,
+                outputOpenUntil,
+                role,
+                outputBlocked,
+                lockstepCommitted);
     }
 
     QemuModel withRole(QemuRole value) {
@@ -87,13 +130,24 @@ record QemuModel(
     }
 
     QemuModel withOutputBlocked(boolean value) {
-        return new QemuModel(runRight, starting, suspended, paused, watchdog, deadline, outputOpenUntil, role, value, lockstepCommitted);
+        return new QemuModel(
+                runRight,
+                starting,
+                suspended,
+                paused,
+                watchdog,
+                deadline,
+                outputOpenUntil,
+                role,
+                value,
+                lockstepCommitted);
     }
 
     /**
      * Applies an injected SIGCONT.
+     *
      * @param staysPaused false to simulate a bug in which the signal also ends a pause by the
-     * watchdog
+     *     watchdog
      */
     QemuModel afterSigcont(boolean staysPaused) {
         return paused && !staysPaused
@@ -107,7 +161,17 @@ record QemuModel(
     }
 
     QemuModel withLockstepCommitted() {
-        return new QemuModel(runRight, starting, suspended, paused, watchdog, deadline, outputOpenUntil, role, outputBlocked, true);
+        return new QemuModel(
+                runRight,
+                starting,
+                suspended,
+                paused,
+                watchdog,
+                deadline,
+                outputOpenUntil,
+                role,
+                outputBlocked,
+                true);
     }
 
     /**
@@ -124,7 +188,10 @@ record QemuModel(
     QemuModel extendedByGrant(int leaseExpiry) {
         return QemuModelBuilder.builder(this)
                 .paused(paused && watchdog != WatchdogState.RUNNING)
-                .deadline(watchdog == WatchdogState.RUNNING ? Math.max(deadline, leaseExpiry) : deadline)
+                .deadline(
+                        watchdog == WatchdogState.RUNNING
+                                ? Math.max(deadline, leaseExpiry)
+                                : deadline)
                 .outputOpenUntil(Math.max(outputOpenUntil, leaseExpiry))
                 .build();
     }

@@ -34,13 +34,15 @@ sealed interface QemuRole {
 
     /**
      * Writes are acknowledged only once the mirror has them.
+     *
      * @param disconnected whether the connection to the mirror is permanently closed, so that
-     * writes hang
+     *     writes hang
      */
     record Mirrored(RunRight secondary, boolean disconnected) implements QemuRole {}
 
     /**
      * The guest has abandoned its local disk and uses only the mirror.
+     *
      * @param lender the mirror whose disks the guest borrows
      * @param disconnected whether the connection to the mirror is permanently closed
      */
@@ -100,11 +102,15 @@ sealed interface QemuRole {
     }
 
     default boolean waitsForMirror() {
-        return this instanceof UnconfirmedMirrored || this instanceof Mirrored || this instanceof Borrowing;
+        return this instanceof UnconfirmedMirrored
+                || this instanceof Mirrored
+                || this instanceof Borrowing;
     }
 
     default boolean hasNoGuest() {
-        return this instanceof SyncTarget || this instanceof Mirror || this instanceof MirrorAwaitingGuest;
+        return this instanceof SyncTarget
+                || this instanceof Mirror
+                || this instanceof MirrorAwaitingGuest;
     }
 
     /** Returns whether this replica has opened the VM's shared disks. */
@@ -124,7 +130,9 @@ sealed interface QemuRole {
     }
 
     default boolean isSyncedWith(RunRight secondary) {
-        return (this instanceof Primary || this instanceof Mirrored || this instanceof MigrationSent)
+        return (this instanceof Primary
+                        || this instanceof Mirrored
+                        || this instanceof MigrationSent)
                 && peer().filter(secondary::equals).isPresent();
     }
 
@@ -140,18 +148,22 @@ sealed interface QemuRole {
             case UnconfirmedPrimary(var secondary) -> new ReplicaState.Syncing(secondary, false);
             case Primary(var secondary) -> new ReplicaState.Syncing(secondary, false);
             case SyncTarget(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
-            case UnconfirmedSecondary(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
+            case UnconfirmedSecondary(var primary) ->
+                    new ReplicaState.Secondary(primary, Optional.empty());
             case Secondary(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
             case TakingOver(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
             case UnconfirmedMirrored(var secondary) -> new ReplicaState.Syncing(secondary, false);
             case Mirrored(var secondary, _) -> new ReplicaState.Syncing(secondary, false);
             case Borrowing(var lender, _) -> new ReplicaState.Borrowing(lender, 0, false);
             case MigratedToLender(var lender) -> new ReplicaState.Borrowing(lender, 0, false);
-            case MirrorAwaitingGuest(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
+            case MirrorAwaitingGuest(var primary) ->
+                    new ReplicaState.Secondary(primary, Optional.empty());
             case Mirror(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
-            case UnconfirmedMigrationSent(var secondary) -> new ReplicaState.Syncing(secondary, false);
+            case UnconfirmedMigrationSent(var secondary) ->
+                    new ReplicaState.Syncing(secondary, false);
             case MigrationSent(var secondary) -> new ReplicaState.Syncing(secondary, false);
-            case MigrationReceived(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
+            case MigrationReceived(var primary) ->
+                    new ReplicaState.Secondary(primary, Optional.empty());
         };
     }
 }

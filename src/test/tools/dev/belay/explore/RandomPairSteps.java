@@ -44,7 +44,8 @@ final class RandomPairSteps {
      * servers.
      */
     boolean shouldDelay(PendingWork work) {
-        return (work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo) && random.nextInt(3) == 0;
+        return (work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo)
+                && random.nextInt(3) == 0;
     }
 
     private Optional<Step> randomFault() {
@@ -70,8 +71,14 @@ final class RandomPairSteps {
         boolean usesMirrors = world.config.mirrored();
         var request =
                 switch (random.nextInt(5)) {
-                    case 0 -> usesMirrors ? VmRequestKind.PROTECT_SYSTEM : VmRequestKind.PROTECT_RESTART;
-                    case 1, 2 -> usesMirrors ? VmRequestKind.PROTECT_RESTART : VmRequestKind.PROTECT_SYSTEM;
+                    case 0 ->
+                            usesMirrors
+                                    ? VmRequestKind.PROTECT_SYSTEM
+                                    : VmRequestKind.PROTECT_RESTART;
+                    case 1, 2 ->
+                            usesMirrors
+                                    ? VmRequestKind.PROTECT_RESTART
+                                    : VmRequestKind.PROTECT_SYSTEM;
                     default -> VmRequestKind.SWITCHOVER;
                 };
         int vm = random.nextInt(world.config.vms().size());

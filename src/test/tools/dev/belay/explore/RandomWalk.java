@@ -21,6 +21,7 @@ import java.util.random.RandomGeneratorFactory;
 final class RandomWalk {
     /**
      * An invariant violation.
+     *
      * @param steps all steps up to the violation
      * @param afterRepair whether it occurred after the fault phase
      */
@@ -30,8 +31,10 @@ final class RandomWalk {
     private final World world;
     private final Stepper stepper;
     private final RandomGenerator random;
+
     /** The inverse of this run's fault rate: the higher it is, the fewer faults occur. */
     private final int faultRarity;
+
     private final RandomPairSteps pairSteps;
     private final Set<String> transitions = new TreeSet<>();
 
@@ -82,17 +85,22 @@ final class RandomWalk {
         } catch (InvariantViolationException e) {
             return Optional.of(
                     new Violation(
-                            String.valueOf(e.getMessage()), List.copyOf(stepper.takenSteps), afterRepair));
+                            String.valueOf(e.getMessage()),
+                            List.copyOf(stepper.takenSteps),
+                            afterRepair));
         } catch (RuntimeException e) {
             return Optional.of(
-                    new Violation("an exception: " + e, List.copyOf(stepper.takenSteps), afterRepair));
+                    new Violation(
+                            "an exception: " + e, List.copyOf(stepper.takenSteps), afterRepair));
         }
     }
 
     /** Checks that all VMs recover when one server is powered off permanently. */
     private void checkPermanentServerLoss(FairScheduler scheduler) {
         int server = random.nextInt(serverCount());
-        scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.values()[random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
+        scheduler.agentBehavior =
+                FairScheduler.FenceAgentBehavior.values()[
+                        random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
         scheduler.takeStep(Verb.POWER_OFF, server);
         scheduler.converge(() -> {});
     }
@@ -103,7 +111,9 @@ final class RandomWalk {
         scheduler.stepFilter = step -> disturb(deliveryTicks, step);
         int targetStepCount = stepper.takenSteps.size() + steps;
         while (stepper.takenSteps.size() < targetStepCount) {
-            scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.values()[random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
+            scheduler.agentBehavior =
+                    FairScheduler.FenceAgentBehavior.values()[
+                            random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
             scheduler.runRound();
         }
     }
@@ -130,7 +140,9 @@ final class RandomWalk {
         return switch (step.verb()) {
             case TICK -> true;
             case DELIVER -> {
-                var deliveryTick = deliveryTicks.computeIfAbsent(step.a(), _ -> world.now + randomDelayTicks());
+                var deliveryTick =
+                        deliveryTicks.computeIfAbsent(
+                                step.a(), _ -> world.now + randomDelayTicks());
                 if (deliveryTick > world.now) {
                     yield false;
                 }
@@ -149,7 +161,8 @@ final class RandomWalk {
                 if (config.hasPairs() && pairSteps.shouldDelay(work)) {
                     yield false;
                 }
-                if (!(work instanceof PendingWork.Notify) && random.nextInt(10 * faultRarity) == 0) {
+                if (!(work instanceof PendingWork.Notify)
+                        && random.nextInt(10 * faultRarity) == 0) {
                     int outcome = work.canFailPartially() && random.nextBoolean() ? 2 : 1;
                     stepper.take(Step.of(Verb.WORK, step.a(), step.b(), outcome));
                     yield false;
@@ -163,7 +176,9 @@ final class RandomWalk {
     }
 
     private int randomDelayTicks() {
-        return random.nextInt(4 + faultRarity) > 0 ? 0 : 1 + random.nextInt(2 * config.leaseWaitTicks());
+        return random.nextInt(4 + faultRarity) > 0
+                ? 0
+                : 1 + random.nextInt(2 * config.leaseWaitTicks());
     }
 
     private void takeRandomStep() {
@@ -182,7 +197,8 @@ final class RandomWalk {
         // Pekko sharding restarts a stopped entity on demand.
         int entityIndex = random.nextInt(world.entityCount());
         if (world.instanceCount(world.entityId(entityIndex)) == 0 && random.nextInt(8) == 0) {
-            stepper.take(Step.of(Verb.RECOVER, entityIndex, random.nextInt(world.jvmStates.length)));
+            stepper.take(
+                    Step.of(Verb.RECOVER, entityIndex, random.nextInt(world.jvmStates.length)));
         } else {
             randomStep().ifPresent(stepper::take);
         }
@@ -201,7 +217,10 @@ final class RandomWalk {
         } else if (roll < 640) {
             return stepOf(Verb.RENEW, random.nextInt(serverCount()));
         } else if (roll < 690) {
-            return stepOf(Verb.RETRY, random.nextInt(world.entityCount()), random.nextInt(8) == 0 ? 1 : 0);
+            return stepOf(
+                    Verb.RETRY,
+                    random.nextInt(world.entityCount()),
+                    random.nextInt(8) == 0 ? 1 : 0);
         } else if (roll < 740) {
             return stepOf(Verb.TICK);
         } else if (roll < 780) {
@@ -238,7 +257,9 @@ final class RandomWalk {
         int size = world.network.size();
         int index = random.nextInt(3) > 0 ? 0 : random.nextInt(size);
         // Skip ahead to a deliverable message.
-        for (int tries = 0; tries < size && !world.isDeliverable(world.network.get(index)); tries++) {
+        for (int tries = 0;
+                tries < size && !world.isDeliverable(world.network.get(index));
+                tries++) {
             index = (index + 1) % size;
         }
         var envelope = world.network.get(index);
@@ -248,7 +269,10 @@ final class RandomWalk {
         } else if (roll == 1) {
             return stepOf(Verb.DOUBLE, envelope.id());
         } else if (roll == 2) {
-            return stepOf(Verb.DELIVER, envelope.id(), 1 + random.nextInt(AppendOutcome.values().length - 1));
+            return stepOf(
+                    Verb.DELIVER,
+                    envelope.id(),
+                    1 + random.nextInt(AppendOutcome.values().length - 1));
         }
         return stepOf(Verb.DELIVER, envelope.id(), 0, random.nextInt(4) == 0 ? 1 : 0);
     }
@@ -276,7 +300,11 @@ final class RandomWalk {
             return Optional.empty();
         }
         int instance = world.instance(entity.entityId, 0) == entity ? 0 : 1;
-        return stepOf(Verb.TIMER, world.entityIndex(entity.entityId), instance, random.nextInt(entity.timers.size()));
+        return stepOf(
+                Verb.TIMER,
+                world.entityIndex(entity.entityId),
+                instance,
+                random.nextInt(entity.timers.size()));
     }
 
     private Optional<Step> repairStep() {
@@ -289,7 +317,9 @@ final class RandomWalk {
             case 2 -> stepOf(Verb.THAW, node);
             case 3 ->
                     stepOf(
-                            FairScheduler.isShuttingDown(world.servers[server]) ? Verb.POWER_OFF : Verb.POWER_ON,
+                            FairScheduler.isShuttingDown(world.servers[server])
+                                    ? Verb.POWER_OFF
+                                    : Verb.POWER_ON,
                             server);
             case 4 -> stepOf(Verb.RESUME, server);
             case 5 -> stepOf(Verb.CONTINUE_QEMU, server, random.nextInt(replicaCount));
@@ -356,7 +386,12 @@ final class RandomWalk {
             case 14 -> stepOf(Verb.POWERS_OFF, server, replica);
             case 15, 16 -> stepOf(Verb.SLIP, node, random.nextBoolean() ? 1 : -1);
             case 17 -> stepOf(Verb.STOP, random.nextInt(world.entityCount()), random.nextInt(2));
-            default -> stepOf(Verb.MISS, server, random.nextInt(2), random.nextInt(AppendOutcome.values().length));
+            default ->
+                    stepOf(
+                            Verb.MISS,
+                            server,
+                            random.nextInt(2),
+                            random.nextInt(AppendOutcome.values().length));
         };
     }
 

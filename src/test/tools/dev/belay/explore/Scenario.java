@@ -35,6 +35,7 @@ public final class Scenario {
 
     /**
      * Runs the script and returns its log.
+     *
      * @throws IllegalArgumentException if a command is unknown
      */
     public static String run(String script) {
@@ -66,10 +67,19 @@ public final class Scenario {
                         .withHardware(!hasNoFenceAgent, sharedDisks)
                         .withMirrors(mirrored)
                         .withMaintenance(
-                                actionLines.stream().anyMatch(command -> command.matches("(maintain|memory-is) .*")))
-                        .withOperator(actionLines.stream().anyMatch(command -> command.startsWith("lease-is ")));
+                                actionLines.stream()
+                                        .anyMatch(command ->
+                                                command.matches("(maintain|memory-is) .*")))
+                        .withOperator(
+                                actionLines.stream()
+                                        .anyMatch(command -> command.startsWith("lease-is ")));
         var scenario =
-                new Scenario(config, hasNoFenceAgent ? FairScheduler.FenceAgentBehavior.HANGS : FairScheduler.FenceAgentBehavior.valueOf(toConstantName(fenceAgent)));
+                new Scenario(
+                        config,
+                        hasNoFenceAgent
+                                ? FairScheduler.FenceAgentBehavior.HANGS
+                                : FairScheduler.FenceAgentBehavior.valueOf(
+                                        toConstantName(fenceAgent)));
         return scenario.runScript(actionLines);
     }
 
@@ -128,26 +138,50 @@ public final class Scenario {
             case "hold" -> heldMessageKinds.add(target);
             case "free" -> heldMessageKinds.remove(target);
             case "lose" -> dropMessages(target);
-            case "agent-does" -> scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.valueOf(toConstantName(target));
+            case "agent-does" ->
+                    scheduler.agentBehavior =
+                            FairScheduler.FenceAgentBehavior.valueOf(toConstantName(target));
             case "patience" -> scheduler.detectionTicks = Integer.parseInt(target);
             case "next-start" -> nextStartOutcomes.put(target, argument.equals("left") ? 2 : 1);
             case "request" ->
-                    takeStep(Verb.REQUEST, vmIndex(target), VmRequestKind.valueOf(toConstantName(argument)).ordinal());
+                    takeStep(
+                            Verb.REQUEST,
+                            vmIndex(target),
+                            VmRequestKind.valueOf(toConstantName(argument)).ordinal());
             case "cut" ->
-                    takeStep(Verb.CUT, nodeIndex(target), List.of("out", "in", "both").indexOf(argument) + 1);
+                    takeStep(
+                            Verb.CUT,
+                            nodeIndex(target),
+                            List.of("out", "in", "both").indexOf(argument) + 1);
             case "cut-wire", "mend-wire" ->
-                    takeStep(Verb.valueOf(toConstantName(tokens[0])), nodeIndex(target) - 1, nodeIndex(argument) - 1);
-            case "slow", "fast" -> takeStep(Verb.SLIP, nodeIndex(target), tokens[0].equals("slow") ? -1 : 1);
-            case "second-arbiter" -> takeStep(Verb.RECOVER, entityIndex(target), nodeIndex(argument));
+                    takeStep(
+                            Verb.valueOf(toConstantName(tokens[0])),
+                            nodeIndex(target) - 1,
+                            nodeIndex(argument) - 1);
+            case "slow", "fast" ->
+                    takeStep(Verb.SLIP, nodeIndex(target), tokens[0].equals("slow") ? -1 : 1);
+            case "second-arbiter" ->
+                    takeStep(Verb.RECOVER, entityIndex(target), nodeIndex(argument));
             case "stop-entity" -> takeStep(Verb.STOP, entityIndex(target), 0);
             case "crash", "start", "freeze", "thaw", "mend" ->
                     takeStep(Verb.valueOf(toConstantName(tokens[0])), nodeIndex(target));
-            case "island" -> takeStep(Verb.ISLAND, nodeIndex(target), argument.equals("reached") ? 1 : 0);
+            case "island" ->
+                    takeStep(Verb.ISLAND, nodeIndex(target), argument.equals("reached") ? 1 : 0);
             case "maintain" ->
-                    takeStep(Verb.MAINTAIN, nodeIndex(target) - 1, argument.equals("restarting") ? 1 : 0);
+                    takeStep(
+                            Verb.MAINTAIN,
+                            nodeIndex(target) - 1,
+                            argument.equals("restarting") ? 1 : 0);
             case "memory-is" ->
-                    takeStep(Verb.MEMORY_IS, nodeIndex(target) - 1, Health.valueOf(toConstantName(argument)).ordinal());
-            case "lease-is" -> takeStep(Verb.LEASE_IS, nodeIndex(target) - 1, argument.equals("longer") ? 1 : 0);
+                    takeStep(
+                            Verb.MEMORY_IS,
+                            nodeIndex(target) - 1,
+                            Health.valueOf(toConstantName(argument)).ordinal());
+            case "lease-is" ->
+                    takeStep(
+                            Verb.LEASE_IS,
+                            nodeIndex(target) - 1,
+                            argument.equals("longer") ? 1 : 0);
             case "disarm", "arm" -> takeStep(Verb.valueOf(toConstantName(tokens[0])));
             case "power-off",
                     "power-on",

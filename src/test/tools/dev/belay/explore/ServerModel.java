@@ -5,12 +5,12 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaCommand;
 import dev.belay.decision.replica.ReplicaContext;
 import dev.belay.decision.replica.ReplicaInput;
-import dev.belay.decision.replica.ReplicaStateMachine;
 import dev.belay.decision.replica.ReplicaState;
+import dev.belay.decision.replica.ReplicaStateMachine;
 import dev.belay.decision.server.IncarnationCommand;
 import dev.belay.decision.server.IncarnationInput;
-import dev.belay.decision.server.IncarnationStateMachine;
 import dev.belay.decision.server.IncarnationState;
+import dev.belay.decision.server.IncarnationStateMachine;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.model.Epoch;
@@ -171,11 +171,13 @@ final class ServerModel {
         world.jvmStates[nodeIndex()] = World.JvmState.UP;
         leaseTicks = configuredLeaseTicks;
         incarnationState =
-                new IncarnationState.Reattaching(savedIncarnation, savedCleanedUp, savedBootCount != bootCount);
+                new IncarnationState.Reattaching(
+                        savedIncarnation, savedCleanedUp, savedBootCount != bootCount);
         // The saved incarnation is not reused if the lease duration changed. The journal still
         // records the old duration, so fencing might not wait long enough for the new lease to
         // expire.
-        boolean canReuseIncarnation = savedBootCount == bootCount && !savedCleanedUp && savedLeaseTicks == leaseTicks;
+        boolean canReuseIncarnation =
+                savedBootCount == bootCount && !savedCleanedUp && savedLeaseTicks == leaseTicks;
         leasedIncarnation = canReuseIncarnation ? savedIncarnation : Incarnation.NONE;
         if (!config.isEnabled(Rule.FLOOR_ON_DISK)) {
             epochFloors.clear();
@@ -206,7 +208,8 @@ final class ServerModel {
             onIncarnationInput(world, new IncarnationInput.LeaseRefused(reply.incarnation()));
             return;
         }
-        int leaseStart = config.isEnabled(Rule.LEASE_FROM_SENDING) ? reply.requestedAt() : clock(world);
+        int leaseStart =
+                config.isEnabled(Rule.LEASE_FROM_SENDING) ? reply.requestedAt() : clock(world);
         int expiry = leaseStart + leaseTicks;
         leaseExpiry = Math.max(leaseExpiry, expiry);
         if (!cleanedUpIncarnations.contains(leasedIncarnation)) {
@@ -304,17 +307,23 @@ final class ServerModel {
     void onReplicaInput(World world, ReplicaInput input) {
         var vm = input.runRight().vm();
         var state =
-                replicas.getOrDefault(vm, ReplicaState.of(vm, epochFloors.getOrDefault(vm, Epoch.NONE)));
+                replicas.getOrDefault(
+                        vm, ReplicaState.of(vm, epochFloors.getOrDefault(vm, Epoch.NONE)));
         var transition = ReplicaStateMachine.decide(state, context(world, input), input);
         world.traceTransition(nodeIndex(), state.phase(), input, transition.state().phase());
         replicas.put(vm, transition.state());
         for (var command : transition.commands()) {
             execute(world, vm, transition.state(), command);
         }
-        transition.state()
+        transition
+                .state()
                 .activePair()
                 .ifPresentOrElse(
-                        pair -> peerMonitors.merge(vm, PeerMonitor.of(pair, clock(world)), PeerMonitor::keepIfSamePair),
+                        pair ->
+                                peerMonitors.merge(
+                                        vm,
+                                        PeerMonitor.of(pair, clock(world)),
+                                        PeerMonitor::keepIfSamePair),
                         () -> peerMonitors.remove(vm));
     }
 
@@ -323,7 +332,9 @@ final class ServerModel {
                 !config.isEnabled(Rule.LEASE_BEFORE_START)
                         && input instanceof ReplicaInput.CommandReceived(VmAction.StartReplica _);
         return new ReplicaContext(
-                hasValidLease(world) || skipsLeaseCheck, hypervisor.isRunning(input.runRight()), Optional.empty());
+                hasValidLease(world) || skipsLeaseCheck,
+                hypervisor.isRunning(input.runRight()),
+                Optional.empty());
     }
 
     /** Returns whether the replica is not running or already has a known problem. */
@@ -339,8 +350,9 @@ final class ServerModel {
 
     /**
      * Checks for the heartbeat of the VM's peer, and returns false if no check is possible.
+     *
      * @param heartbeatFault 1 if the heartbeat is lost, 2 if the peer's vouch is delayed, otherwise
-     * 0
+     *     0
      */
     boolean checkPeer(World world, VmName vm, int heartbeatFault) {
         var monitor = peerMonitors.get(vm);
@@ -358,7 +370,9 @@ final class ServerModel {
         var check = monitor.check(clock(world), heartbeatReceived);
         peerMonitors.put(vm, check.next());
         monitor.pendingVouch().ifPresent(requestedAt -> extendByVouch(vm, requestedAt));
-        if (heartbeatReceived && !check.next().hasReportedSilence() && peerServer.canVouch(pair.peer(), pair.local())) {
+        if (heartbeatReceived
+                && !check.next().hasReportedSilence()
+                && peerServer.canVouch(pair.peer(), pair.local())) {
             if (heartbeatFault == 2) {
                 peerMonitors.put(vm, check.next().with(Optional.of(clock(world))));
             } else {
@@ -408,7 +422,8 @@ final class ServerModel {
             case ReplicaCommand.Terminate(var runRight, _) -> {
                 boolean isCleanup = state.phase() instanceof ReplicaState.CleaningUp;
                 if (isCleanup && !config.isEnabled(Rule.CLEAR_FAILED_STARTS)) {
-                    pendingWork.add(new PendingWork.Notify(new ReplicaInput.StopCompleted(runRight)));
+                    pendingWork.add(
+                            new PendingWork.Notify(new ReplicaInput.StopCompleted(runRight)));
                 } else {
                     pendingWork.add(new PendingWork.Terminate(runRight, isCleanup));
                 }
@@ -421,15 +436,18 @@ final class ServerModel {
                 }
             }
             case ReplicaCommand.Sync(var runRight, var secondary, var endpoint) ->
-                    pendingWork.add(new PendingWork.Sync(runRight, secondary, endpoint.purpose(), false));
+                    pendingWork.add(
+                            new PendingWork.Sync(runRight, secondary, endpoint.purpose(), false));
             case ReplicaCommand.GoSolo(var runRight, var loser) ->
                     pendingWork.add(new PendingWork.GoSolo(runRight, loser));
             case ReplicaCommand.Borrow(var runRight, var mirror) ->
                     pendingWork.add(new PendingWork.BorrowDisks(runRight, mirror));
             // The explorer models neither ISOs nor the contents of checkpoints.
             case ReplicaCommand.InsertIsos _ -> {}
-            case ReplicaCommand.CheckJob(var job) -> send(world, vm, new VmInput.DiskJobFinished(job));
-            case ReplicaCommand.CancelCopy _ -> {} // Not modeled: a canceled copy is just another failed start.
+            case ReplicaCommand.CheckJob(var job) ->
+                    send(world, vm, new VmInput.DiskJobFinished(job));
+            case ReplicaCommand.CancelCopy
+                            _ -> {} // Not modeled: a canceled copy is just another failed start.
             case ReplicaCommand.GrowDisks(var runRight, var disks) ->
                     send(world, vm, new VmInput.DisksGrown(runRight, disks));
             case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var userRequested) ->
@@ -454,14 +472,16 @@ final class ServerModel {
         if (world.jvmStates[nodeIndex()] == World.JvmState.DOWN) {
             hypervisor.unreportedExits.add(runRight);
         } else {
-            pendingWork.add(new PendingWork.Notify(new ReplicaInput.Exited(runRight, cause, "it ended")));
+            pendingWork.add(
+                    new PendingWork.Notify(new ReplicaInput.Exited(runRight, cause, "it ended")));
         }
     }
 
     List<Object> stateKey(World world) {
         int clock = clock(world);
         var remainingTicks = new HashMap<Incarnation, Integer>();
-        grantExpiries.forEach((incarnation, expiry) -> remainingTicks.put(incarnation, Math.max(0, expiry - clock)));
+        grantExpiries.forEach((incarnation, expiry) ->
+                remainingTicks.put(incarnation, Math.max(0, expiry - clock)));
         return List.of(
                 poweredOn,
                 bootCount,
@@ -481,7 +501,8 @@ final class ServerModel {
 
     private Map<VmName, PeerMonitor> relativeMonitors(int clock) {
         var monitors = new HashMap<VmName, PeerMonitor>();
-        peerMonitors.forEach((vm, monitor) -> monitors.put(vm, monitor.relativeTo(clock, leaseTicks)));
+        peerMonitors.forEach(
+                (vm, monitor) -> monitors.put(vm, monitor.relativeTo(clock, leaseTicks)));
         return monitors;
     }
 }

@@ -162,8 +162,7 @@ record Step(Verb verb, int a, int b, int c) {
             args[i - 1] = Integer.parseInt(tokens[i]);
         }
         return of(
-                Verb.valueOf(tokens[0].toUpperCase(java.util.Locale.ROOT).replace('-', '_')),
-                args);
+                Verb.valueOf(tokens[0].toUpperCase(java.util.Locale.ROOT).replace('-', '_')), args);
     }
 
     @Override

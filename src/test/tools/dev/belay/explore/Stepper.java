@@ -36,8 +36,9 @@ final class Stepper {
 
     /**
      * Applies a step.
+     *
      * @return false if the step is not applicable in the current state, in which case nothing
-     * changes
+     *     changes
      * @throws InvariantViolationException if the step violates an invariant
      */
     boolean take(Step step) {
@@ -153,7 +154,8 @@ final class Stepper {
         var entity =
                 switch (message) {
                     case Message.ToVm to -> world.instance(new EntityId(true, to.vm()), instance);
-                    case Message.ToServer to -> world.instance(new EntityId(false, to.server()), instance);
+                    case Message.ToServer to ->
+                            world.instance(new EntityId(false, to.server()), instance);
                     case Message.ToNode _,
                             Message.CommandToNode _,
                             Message.Welcome _,
@@ -161,7 +163,8 @@ final class Stepper {
                             Message.LateAppend _ ->
                             null;
                 };
-        boolean isForEntity = message instanceof Message.ToVm || message instanceof Message.ToServer;
+        boolean isForEntity =
+                message instanceof Message.ToVm || message instanceof Message.ToServer;
         if (isForEntity && (entity == null || !world.isRunning(entity.node))) {
             return false;
         }
@@ -173,11 +176,14 @@ final class Stepper {
                     entityRuntime.deliver(Objects.requireNonNull(entity), input, outcome);
             case Message.ToServer(_, var input) ->
                     entityRuntime.deliver(Objects.requireNonNull(entity), input, outcome);
-            case Message.ToNode(var server, var input) -> world.servers[server].onIncarnationInput(world, input);
-            case Message.CommandToNode(var server, var command) -> world.servers[server].onCommand(world, command);
+            case Message.ToNode(var server, var input) ->
+                    world.servers[server].onIncarnationInput(world, input);
+            case Message.CommandToNode(var server, var command) ->
+                    world.servers[server].onCommand(world, command);
             case Message.Welcome(var server, var admitted) ->
                     world.servers[server].onAdmitted(world, admitted);
-            case Message.LeaseReply reply -> world.servers[reply.server()].onLeaseReply(world, reply);
+            case Message.LeaseReply reply ->
+                    world.servers[reply.server()].onLeaseReply(world, reply);
             case Message.LateAppend(var entityId, var expectedSeq, var events) -> {
                 var rejection = world.journal.append(entityId, expectedSeq, events);
                 world.trace(() ->
@@ -241,7 +247,8 @@ final class Stepper {
         var previousView = world.view;
         var previousSequenceNrs = world.viewSequenceNrs;
         world.refreshView();
-        return !previousView.equals(world.view) || !Arrays.equals(previousSequenceNrs, world.viewSequenceNrs);
+        return !previousView.equals(world.view)
+                || !Arrays.equals(previousSequenceNrs, world.viewSequenceNrs);
     }
 
     private boolean request(int vm, VmRequestKind kind, int instance) {
@@ -283,7 +290,9 @@ final class Stepper {
             case AGENT -> completeFenceAgentCall(step.a(), step.b());
             case RELEASE -> deliverToServerEntity(step.a(), new ServerInput.EndQuarantine());
             case CONFIRM_OFF -> confirmPowerOff(world.servers[step.a()]);
-            case MAINTAIN -> deliverToServerEntity(step.a(), new ServerInput.BeginMaintenance(step.b() == 1));
+            case MAINTAIN ->
+                    deliverToServerEntity(
+                            step.a(), new ServerInput.BeginMaintenance(step.b() == 1));
             case ACTIVATE -> deliverToServerEntity(step.a(), new ServerInput.EndMaintenance());
             case MEMORY_IS ->
                     deliverToServerEntity(
@@ -323,12 +332,14 @@ final class Stepper {
      * false only if {@link Rule#HONEST_AGENT} is disabled.
      */
     private boolean confirmPowerOff(ServerModel server) {
-        boolean isResponding = world.isRunning(server.nodeIndex()) && !world.isIsolated(server.nodeIndex());
+        boolean isResponding =
+                world.isRunning(server.nodeIndex()) && !world.isIsolated(server.nodeIndex());
         boolean mayConfirm = !server.poweredOn || !world.config.isEnabled(Rule.HONEST_AGENT);
         return mayConfirm
                 && deliverToServerEntity(
                         server.index,
-                        new ServerInput.ConfirmOff(world.journal.latestIncarnation(server.index), isResponding));
+                        new ServerInput.ConfirmOff(
+                                world.journal.latestIncarnation(server.index), isResponding));
     }
 
     private boolean deliverToServerEntity(int server, ServerInput input) {
@@ -390,7 +401,8 @@ final class Stepper {
         if (poweredOff && world.config.isEnabled(Rule.SEEN_OFF)) {
             nodeSteps.powerOff(server);
         } else if (poweredOff) {
-            world.fenceAgentCalls.add(new World.FenceAgentCall(call.server(), call.incarnation(), true));
+            world.fenceAgentCalls.add(
+                    new World.FenceAgentCall(call.server(), call.incarnation(), true));
         }
         world.trace(() ->
                 "fence agent of "
@@ -401,7 +413,8 @@ final class Stepper {
                 0,
                 new Message.ToServer(
                         call.server(),
-                        new ServerInput.FenceAgentFinished(call.incarnation(), poweredOff || falseConfirmation, "agent")));
+                        new ServerInput.FenceAgentFinished(
+                                call.incarnation(), poweredOff || falseConfirmation, "agent")));
         return true;
     }
 
@@ -415,7 +428,8 @@ final class Stepper {
         var qemu = server.hypervisor.qemus.get(step.b());
         var pairModel = new PairModel(world, server);
         if (step.verb() == Step.Verb.NOTICE) {
-            return world.isRunning(server.nodeIndex()) && pairModel.checkReplication(qemu, step.c() == 1);
+            return world.isRunning(server.nodeIndex())
+                    && pairModel.checkReplication(qemu, step.c() == 1);
         }
         var before = world.diskCopies.stateKey();
         pairModel.write(qemu);

@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 /**
  * A replayable simulation run. Its text form is a configuration header followed by the steps.
  * Semicolons or newlines separate these parts.
+ *
  * @param checksLiveness whether every VM must be in its desired state after the last step
  */
 record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness, List<Step> steps) {
@@ -30,7 +31,10 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
 
     static Trace of(WorldConfig config, boolean wallClockJumps, RandomWalk.Violation violation) {
         return new Trace(
-                config, wallClockJumps, violation.message().startsWith(Invariants.LIVENESS_VIOLATION), violation.steps());
+                config,
+                wallClockJumps,
+                violation.message().startsWith(Invariants.LIVENESS_VIOLATION),
+                violation.steps());
     }
 
     @Override
@@ -56,6 +60,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
 
     /**
      * Parses the text form.
+     *
      * @throws IllegalArgumentException if it is malformed
      */
     static Trace parse(String text) {
@@ -114,6 +119,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
 
     /**
      * Replays the trace and returns the violation, if any.
+     *
      * @param loggedStepCount how many of the final steps to log
      */
     java.util.Optional<String> replay(int loggedStepCount, Consumer<String> log) {
@@ -182,7 +188,10 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                             + world.nodeName(step.a() + 1)
                             + (step.b() == 1 ? " longer" : " as usual");
             case REQUEST ->
-                    "   # " + world.config.vms().get(step.a()) + " " + VmRequestKind.values()[step.b()];
+                    "   # "
+                            + world.config.vms().get(step.a())
+                            + " "
+                            + VmRequestKind.values()[step.b()];
             case CUT_WIRE, MEND_WIRE ->
                     "   # %s and %s"
                             .formatted(world.nodeName(step.a() + 1), world.nodeName(step.b() + 1));
@@ -202,7 +211,10 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
             case Message.ToVm(var vm, var input) ->
                     "to " + world.config.vms().get(vm) + ": " + TraceFormat.describe(input);
             case Message.ToServer(var server, var input) ->
-                    "to server " + world.config.servers().get(server) + ": " + TraceFormat.describe(input);
+                    "to server "
+                            + world.config.servers().get(server)
+                            + ": "
+                            + TraceFormat.describe(input);
             case Message.ToNode(var server, var input) ->
                     "to " + world.config.servers().get(server) + ": " + TraceFormat.describe(input);
             case Message.CommandToNode(var server, var command) ->
@@ -229,12 +241,20 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
     Trace shortened(String message) {
         var kind = violationKind(message);
         var remainingSteps = new java.util.ArrayList<>(steps);
-        for (int chunkSize = Math.max(1, remainingSteps.size() / 2); chunkSize >= 1; chunkSize /= 2) {
+        for (int chunkSize = Math.max(1, remainingSteps.size() / 2);
+                chunkSize >= 1;
+                chunkSize /= 2) {
             for (int start = remainingSteps.size() - chunkSize; start >= 0; start -= chunkSize) {
                 var candidate = new java.util.ArrayList<>(remainingSteps.subList(0, start));
-                candidate.addAll(remainingSteps.subList(Math.min(remainingSteps.size(), start + chunkSize), remainingSteps.size()));
-                var violation = new Trace(config, wallClockJumps, false, List.copyOf(candidate)).runUntilViolation();
-                if (violation.isPresent() && violationKind(violation.get().message()).equals(kind)) {
+                candidate.addAll(
+                        remainingSteps.subList(
+                                Math.min(remainingSteps.size(), start + chunkSize),
+                                remainingSteps.size()));
+                var violation =
+                        new Trace(config, wallClockJumps, false, List.copyOf(candidate))
+                                .runUntilViolation();
+                if (violation.isPresent()
+                        && violationKind(violation.get().message()).equals(kind)) {
                     remainingSteps = new java.util.ArrayList<>(violation.get().steps());
                     start = Math.min(start, remainingSteps.size());
                 }
@@ -264,7 +284,9 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         } catch (InvariantViolationException e) {
             return java.util.Optional.of(
                     new RandomWalk.Violation(
-                            String.valueOf(e.getMessage()), List.copyOf(stepper.takenSteps), false));
+                            String.valueOf(e.getMessage()),
+                            List.copyOf(stepper.takenSteps),
+                            false));
         } catch (RuntimeException e) {
             return java.util.Optional.of(
                     new RandomWalk.Violation(

@@ -23,7 +23,8 @@ final class TraceFormat {
             case IncarnationInput.Admitted(var incarnation) -> name + " " + incarnation;
             case IncarnationInput.CleanUp(var upTo, _) -> name + " " + upTo;
             case IncarnationInput.LeaseRefused(var incarnation) -> name + " " + incarnation;
-            case ReplicaInput.CommandReceived(var command) -> commandName(command) + " " + command.runRight().epoch();
+            case ReplicaInput.CommandReceived(var command) ->
+                    commandName(command) + " " + command.runRight().epoch();
             case ReplicaInput input -> name + " " + input.runRight().epoch();
             case VmInput.ReplicaGone(var runRight, var cause, _) ->
                     name + " " + runRight.epoch() + " " + cause;
@@ -54,8 +55,10 @@ final class TraceFormat {
                     name + " " + server + incarnation + " by " + proof.kind();
             case ServerInput.Join(_, _, var heldIncarnation, var cleanedUp, _, _) ->
                     name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
-            case ServerInput.Lost lost -> name + " " + lost.vanishedServers() + " of " + lost.totalServers();
-            case ServerInput.FenceAgentFinished(_, var poweredOff, _) -> name + (poweredOff ? " off" : " failed");
+            case ServerInput.Lost lost ->
+                    name + " " + lost.vanishedServers() + " of " + lost.totalServers();
+            case ServerInput.FenceAgentFinished(_, var poweredOff, _) ->
+                    name + (poweredOff ? " off" : " failed");
             default -> name;
         };
     }
@@ -76,7 +79,10 @@ final class TraceFormat {
         var name = state.getClass().getSimpleName();
         return switch (state) {
             case VmState vm ->
-                    name + placement(RunRights.current(vm)) + placement(RunRights.secondary(vm)) + candidate(vm);
+                    name
+                            + placement(RunRights.current(vm))
+                            + placement(RunRights.secondary(vm))
+                            + candidate(vm);
             case ServerState.Live live -> name + " " + live.server().incarnation();
             case ServerState.Suspect suspect -> name + " " + suspect.server().incarnation();
             case ServerState.Fencing fencing -> name + " " + fencing.server().incarnation();
@@ -84,7 +90,8 @@ final class TraceFormat {
                     name + " " + server.incarnation() + " by " + proof.kind();
             case IncarnationState.Joining(var heldIncarnation, var cleanedUp) ->
                     name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
-            case IncarnationState incarnationState -> name + " " + incarnationState.lastIncarnation();
+            case IncarnationState incarnationState ->
+                    name + " " + incarnationState.lastIncarnation();
             case ReplicaState.Starting(var runRight, _) ->
                     name + " " + runRight.vm() + " " + runRight.epoch();
             case ReplicaState.Running(var runRight, _, var problem, var role) ->
@@ -99,13 +106,15 @@ final class TraceFormat {
                     name + " " + runRight.vm() + " " + runRight.epoch();
             case ReplicaState.CleaningUp(var runRight, _, _) ->
                     name + " " + runRight.vm() + " " + runRight.epoch();
-            case ReplicaState.Terminated(var runRight, _) -> name + " " + runRight.vm() + " " + runRight.epoch();
+            case ReplicaState.Terminated(var runRight, _) ->
+                    name + " " + runRight.vm() + " " + runRight.epoch();
             default -> name;
         };
     }
 
     private static String placement(Optional<RunRight> runRight) {
-        return runRight.map(r -> " " + r.epoch() + " on " + r.server() + r.incarnation()).orElse("");
+        return runRight.map(r -> " " + r.epoch() + " on " + r.server() + r.incarnation())
+                .orElse("");
     }
 
     private static String candidate(VmState state) {

@@ -6,8 +6,8 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.placement.VmPriority;
-import dev.belay.explore.Message.Envelope;
 import dev.belay.explore.Message.EntityId;
+import dev.belay.explore.Message.Envelope;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
@@ -51,8 +51,9 @@ final class World {
 
     /**
      * A pending call to a fence agent, which powers off a server.
+     *
      * @param confirmedEarly whether the server was reported as off while it still had power. This
-     * requires {@link Rule#SEEN_OFF} to be disabled.
+     *     requires {@link Rule#SEEN_OFF} to be disabled.
      */
     record FenceAgentCall(int server, Incarnation incarnation, boolean confirmedEarly) {}
 
@@ -106,6 +107,7 @@ final class World {
 
     /** The sequence number of each entity when the view was last refreshed. */
     int[] viewSequenceNrs;
+
     int now;
     int maxMessages = MAX_MESSAGES;
 
@@ -229,11 +231,15 @@ final class World {
      * first two servers.
      */
     boolean reachesQuorum(int node) {
-        return isRunning(node) && !isDisconnected(node) && (partitions[node] & quorumPartition()) != 0;
+        return isRunning(node)
+                && !isDisconnected(node)
+                && (partitions[node] & quorumPartition()) != 0;
     }
 
     private int quorumPartition() {
-        return isMajority(ISOLATED_PARTITION) ? ISOLATED_PARTITION : isMajority(MAIN_PARTITION) ? MAIN_PARTITION : NO_PARTITION;
+        return isMajority(ISOLATED_PARTITION)
+                ? ISOLATED_PARTITION
+                : isMajority(MAIN_PARTITION) ? MAIN_PARTITION : NO_PARTITION;
     }
 
     private boolean isMajority(int partition) {
@@ -248,7 +254,12 @@ final class World {
 
     /** Returns whether the node is cut off from the partition that has the quorum. */
     boolean isIsolated(int node) {
-        return isDisconnected(node) || (partitions[node] & (isMajority(ISOLATED_PARTITION) ? ISOLATED_PARTITION : MAIN_PARTITION)) == 0;
+        return isDisconnected(node)
+                || (partitions[node]
+                                & (isMajority(ISOLATED_PARTITION)
+                                        ? ISOLATED_PARTITION
+                                        : MAIN_PARTITION))
+                        == 0;
     }
 
     /**
@@ -316,7 +327,9 @@ final class World {
 
     EntityId entityId(int entityIndex) {
         int vmCount = config.vms().size();
-        return entityIndex < vmCount ? new EntityId(true, entityIndex) : new EntityId(false, entityIndex - vmCount);
+        return entityIndex < vmCount
+                ? new EntityId(true, entityIndex)
+                : new EntityId(false, entityIndex - vmCount);
     }
 
     int entityIndex(EntityId entityId) {
@@ -368,7 +381,8 @@ final class World {
                                 state instanceof ServerState.Suspect,
                                 state instanceof ServerState.Registered registered
                                         && registered.failures().quarantined(),
-                                state instanceof ServerState.Live liveState && liveState.fencingSuspension().isPresent(),
+                                state instanceof ServerState.Live liveState
+                                        && liveState.fencingSuspension().isPresent(),
                                 live.map(ServerState.Live::freeMiB).orElse(0),
                                 WorldConfig.SERVER_MEMORY_MIB,
                                 maintenance(i),
@@ -417,7 +431,8 @@ final class World {
         var previousView = view;
         var previousSequenceNrs = viewSequenceNrs;
         refreshView();
-        boolean changed = !view.equals(previousView) || !Arrays.equals(viewSequenceNrs, previousSequenceNrs);
+        boolean changed =
+                !view.equals(previousView) || !Arrays.equals(viewSequenceNrs, previousSequenceNrs);
         view = previousView;
         viewSequenceNrs = previousSequenceNrs;
         return changed;
@@ -451,7 +466,11 @@ final class World {
     void traceTransition(int node, Object before, Object input, Object after) {
         if (log != null && !before.equals(after)) {
             log.accept(
-                    nodeName(node) + ": " + TraceFormat.describe(input) + ": " + TraceFormat.transition(before, after));
+                    nodeName(node)
+                            + ": "
+                            + TraceFormat.describe(input)
+                            + ": "
+                            + TraceFormat.transition(before, after));
         }
     }
 }

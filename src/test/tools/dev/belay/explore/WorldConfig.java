@@ -1,12 +1,12 @@
 package dev.belay.explore;
 
 import dev.belay.decision.QemuInfo;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
@@ -18,15 +18,16 @@ import java.util.Set;
 
 /**
  * The fixed parameters of the model checker's simulated cluster. Time is measured in ticks.
+ *
  * @param leaseTicks the default lease duration
  * @param marginTicks the extra wait after a lease has expired, to allow for clock drift
  * @param ticksPerSecond the factor that converts timer delays to ticks; if 0, every delay is one
- * tick
+ *     tick
  * @param level the VMs' protection level; SYSTEM (lockstep) implies a mirrored disk
  * @param mirrored whether VMs without lockstep also have a mirrored disk
  * @param allowsMaintenance whether servers may enter maintenance or become unhealthy
  * @param hasOperator whether an operator may change the lease duration and disable automatic
- * failover
+ *     failover
  */
 @RecordBuilder
 public record WorldConfig(
@@ -72,7 +73,8 @@ public record WorldConfig(
         return of(serverCount, vmCount, ProtectionLevel.RESTART, disabledRules);
     }
 
-    static WorldConfig of(int serverCount, int vmCount, ProtectionLevel level, Set<Rule> disabledRules) {
+    static WorldConfig of(
+            int serverCount, int vmCount, ProtectionLevel level, Set<Rule> disabledRules) {
         return new WorldConfig(
                 SERVER_NAMES.subList(0, serverCount).stream().map(ServerName::new).toList(),
                 VM_NAMES.subList(0, vmCount).stream().map(VmName::new).toList(),
@@ -106,11 +108,18 @@ public record WorldConfig(
 
     /** Uses the coarsest possible ticks, so that a search of limited depth covers more time. */
     WorldConfig withCoarseTicks() {
-        return WorldConfigBuilder.builder(this).leaseTicks(2).marginTicks(2).ticksPerSecond(0).build();
+        return WorldConfigBuilder.builder(this)
+                .leaseTicks(2)
+                .marginTicks(2)
+                .ticksPerSecond(0)
+                .build();
     }
 
     WorldConfig withHardware(boolean fenceAgents, boolean sharedDisks) {
-        return WorldConfigBuilder.builder(this).hasFenceAgents(fenceAgents).hasSharedDisks(sharedDisks).build();
+        return WorldConfigBuilder.builder(this)
+                .hasFenceAgents(fenceAgents)
+                .hasSharedDisks(sharedDisks)
+                .build();
     }
 
     boolean hasCoarseTicks() {

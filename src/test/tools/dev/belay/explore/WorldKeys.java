@@ -36,8 +36,10 @@ final class WorldKeys {
         for (var entity : world.entities) {
             parts.add(
                     entity.stateKey(
-                            world.clocks[entity.node], world.journal.sequenceNr(entity.entityId) - entity.sequenceNr));
-            parts.add(world.viewSequenceNrs[world.entityIndex(entity.entityId)] > entity.sequenceNr);
+                            world.clocks[entity.node],
+                            world.journal.sequenceNr(entity.entityId) - entity.sequenceNr));
+            parts.add(
+                    world.viewSequenceNrs[world.entityIndex(entity.entityId)] > entity.sequenceNr);
         }
         parts.add(new HashSet<>(world.fenceAgentCalls));
         parts.add(world.view);
@@ -48,7 +50,12 @@ final class WorldKeys {
         }
         if (!world.config.isEnabled(Rule.WAIT_FROM_THE_COMMIT)) {
             for (int since : world.unreachableSince) {
-                parts.add(since < 0 ? -1 : Math.min(world.config.leaseWaitTicks() + 1, world.clocks[0] - since));
+                parts.add(
+                        since < 0
+                                ? -1
+                                : Math.min(
+                                        world.config.leaseWaitTicks() + 1,
+                                        world.clocks[0] - since));
             }
         }
         return parts;
@@ -76,7 +83,9 @@ final class WorldKeys {
                                             - world.clocks[reply.server() + 1]));
             case Message.LateAppend late ->
                     new Message.LateAppend(
-                            late.entityId(), world.journal.sequenceNr(late.entityId()) - late.expectedSeq(), late.events());
+                            late.entityId(),
+                            world.journal.sequenceNr(late.entityId()) - late.expectedSeq(),
+                            late.events());
             case Message.ToVm _,
                     Message.ToServer _,
                     Message.ToNode _,

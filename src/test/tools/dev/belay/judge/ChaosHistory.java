@@ -22,10 +22,11 @@ import org.jspecify.annotations.Nullable;
  * The parsed record of a chaos test run, in which faults are injected while clients use the VMs.
  * Some clients append lines of text to the VMs' disks. Times are in nanoseconds on one monotonic
  * clock.
+ *
  * @param requests the client requests, in the order sent
  * @param samples each VM's reported status, in chronological order
  * @param disks the final contents of each disk copy, keyed by line number; partly read copies are
- * omitted
+ *     omitted
  * @param initialLineCounts the number of lines on each VM's disk before the run
  * @param unprobedVms the VMs for which no ARP probes could be sent
  * @param stalls the periods in which the machine that ran the test was unresponsive
@@ -107,7 +108,10 @@ record ChaosHistory(
 
     /** Returns the total length of the host stalls that overlap the given period. */
     long stalledNanos(long from, long to) {
-        return stalls.stream().filter(stall -> stall.overlaps(from, to)).mapToLong(Span::length).sum();
+        return stalls.stream()
+                .filter(stall -> stall.overlaps(from, to))
+                .mapToLong(Span::length)
+                .sum();
     }
 
     boolean wasStalled(long from, long to) {
@@ -142,11 +146,17 @@ record ChaosHistory(
                 case "ask" -> requests.put(requestKey(line), parseRequest(line));
                 case "got" -> {
                     var reply = new ClientRequest.Reply(line.at(), line.field("text"));
-                    requests.compute(requestKey(line), (_, request) -> requireRequest(line, request).withReply(reply));
+                    requests.compute(
+                            requestKey(line),
+                            (_, request) -> requireRequest(line, request).withReply(reply));
                 }
                 case "lost" -> {
-                    var loss = new ClientRequest.ConnectionLoss(line.at(), line.optionalField("text").orElse(""));
-                    requests.compute(requestKey(line), (_, request) -> requireRequest(line, request).withLoss(loss));
+                    var loss =
+                            new ClientRequest.ConnectionLoss(
+                                    line.at(), line.optionalField("text").orElse(""));
+                    requests.compute(
+                            requestKey(line),
+                            (_, request) -> requireRequest(line, request).withLoss(loss));
                 }
                 case "begin" ->
                         faults.put(
@@ -189,21 +199,26 @@ record ChaosHistory(
                                 .put(line.field("stage"), line.at());
                 case "blind" -> unprobedVms.add(line.field("vm"));
                 case "who-has" ->
-                        arpProbes.computeIfAbsent(line.field("vm"), _ -> new LinkedHashMap<>())
-                                .put(line.longField("id"), new ArpProbe(line.at(), new ArrayList<>()));
+                        arpProbes
+                                .computeIfAbsent(line.field("vm"), _ -> new LinkedHashMap<>())
+                                .put(
+                                        line.longField("id"),
+                                        new ArpProbe(line.at(), new ArrayList<>()));
                 case "is-at" ->
                         Optional.ofNullable(arpProbes.get(line.field("vm")))
                                 .map(probes -> probes.get(line.longField("id")))
                                 .ifPresent(probe -> probe.replyTimes().add(line.at()));
                 case "wait" ->
-                        stalls.add(new Span(line.at() - line.longField("ms") * 1_000_000, line.at()));
+                        stalls.add(
+                                new Span(line.at() - line.longField("ms") * 1_000_000, line.at()));
                 default -> {
                     // Other events are informational.
                 }
             }
         }
 
-        private static ClientRequest requireRequest(HistoryLine line, @Nullable ClientRequest request) {
+        private static ClientRequest requireRequest(
+                HistoryLine line, @Nullable ClientRequest request) {
             if (request == null) {
                 throw new IllegalArgumentException(
                         "No matching request before '" + line.format() + "'");

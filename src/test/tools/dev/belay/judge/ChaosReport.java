@@ -10,10 +10,12 @@ import java.util.TreeMap;
 
 /**
  * Summarizes the fault coverage and the client downtime of a chaos test run.
+ *
  * @param downtimes the sorted downtimes in milliseconds, by protection level. A downtime is the
- * longest gap between a VM's replies during one fault.
+ *     longest gap between a VM's replies during one fault.
  */
-record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, Duration runDuration) {
+record ChaosReport(
+        CoverageMatrix coverage, Map<String, List<Long>> downtimes, Duration runDuration) {
     /** A run that lasts at least this long is required to test every fault at every level. */
     private static final Duration FULL_COVERAGE_DURATION = Duration.ofHours(1);
 
@@ -27,8 +29,13 @@ record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, D
             var replyTimes = replyTimes(history, vm);
             for (var fault : history.faults()) {
                 if (fault.to() != RecordedFault.NEVER && !fault.vms().contains(vm)) {
-                    downtimes.computeIfAbsent(level, _ -> new ArrayList<>())
-                            .add(longestGapMillis(replyTimes, fault.from(), fault.to() + RECOVERY_WINDOW_NANOS));
+                    downtimes
+                            .computeIfAbsent(level, _ -> new ArrayList<>())
+                            .add(
+                                    longestGapMillis(
+                                            replyTimes,
+                                            fault.from(),
+                                            fault.to() + RECOVERY_WINDOW_NANOS));
                 }
             }
         }
@@ -58,7 +65,9 @@ record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, D
         int searchResult = Arrays.binarySearch(replyTimes, from);
         long previousReplyAt = from;
         long maxGap = 0;
-        for (int i = searchResult < 0 ? -searchResult - 1 : searchResult; i < replyTimes.length && replyTimes[i] < to; i++) {
+        for (int i = searchResult < 0 ? -searchResult - 1 : searchResult;
+                i < replyTimes.length && replyTimes[i] < to;
+                i++) {
             maxGap = Math.max(maxGap, replyTimes[i] - previousReplyAt);
             previousReplyAt = replyTimes[i];
         }
@@ -66,7 +75,9 @@ record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, D
     }
 
     List<String> missingCoverage() {
-        return runDuration.compareTo(FULL_COVERAGE_DURATION) >= 0 ? coverage.missingCombinations() : List.of();
+        return runDuration.compareTo(FULL_COVERAGE_DURATION) >= 0
+                ? coverage.missingCombinations()
+                : List.of();
     }
 
     List<String> lines() {

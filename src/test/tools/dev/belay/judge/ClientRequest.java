@@ -4,8 +4,9 @@ import java.util.Optional;
 
 /**
  * A request from a test client to a guest, and the request's outcome.
+ *
  * @param network {@link #EXTERNAL_NETWORK}, or a server's name if the client ran on that server's
- * own network
+ *     own network
  * @param connection a unique connection ID
  * @param reply empty if no reply arrived
  * @param loss present if the connection broke during this request
@@ -30,11 +31,25 @@ record ClientRequest(
 
     ClientRequest withReply(Reply newReply) {
         return new ClientRequest(
-                vm, network, connection, port, text, sentAt, Optional.of(newReply), Optional.empty());
+                vm,
+                network,
+                connection,
+                port,
+                text,
+                sentAt,
+                Optional.of(newReply),
+                Optional.empty());
     }
 
     ClientRequest withLoss(ConnectionLoss newLoss) {
         return new ClientRequest(
-                vm, network, connection, port, text, sentAt, Optional.empty(), Optional.of(newLoss));
+                vm,
+                network,
+                connection,
+                port,
+                text,
+                sentAt,
+                Optional.empty(),
+                Optional.of(newLoss));
     }
 }

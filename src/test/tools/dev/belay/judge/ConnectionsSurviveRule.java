@@ -39,13 +39,20 @@ final class ConnectionsSurviveRule implements HistoryRule {
                 .filter(request -> establishedConnections.contains(request.connection()))
                 .filter(request -> request.network().equals(ClientRequest.EXTERNAL_NETWORK))
                 .flatMap(request ->
-                        request.loss().flatMap(loss -> checkConnectionLoss(history, request, loss)).stream())
+                        request
+                                .loss()
+                                .flatMap(loss -> checkConnectionLoss(history, request, loss))
+                                .stream())
                 .toList();
     }
 
-    private static Optional<Violation> checkConnectionLoss(ChaosHistory history, ClientRequest request, ConnectionLoss loss) {
-        var protectedSample = history.latestSample(request.vm(), request.sentAt()).filter(VmStatusSample::isProtected);
-        if (protectedSample.isEmpty() || history.wasStalled(protectedSample.get().at(), loss.at())) {
+    private static Optional<Violation> checkConnectionLoss(
+            ChaosHistory history, ClientRequest request, ConnectionLoss loss) {
+        var protectedSample =
+                history.latestSample(request.vm(), request.sentAt())
+                        .filter(VmStatusSample::isProtected);
+        if (protectedSample.isEmpty()
+                || history.wasStalled(protectedSample.get().at(), loss.at())) {
             return Optional.empty();
         }
         var faults =
@@ -82,7 +89,9 @@ final class ConnectionsSurviveRule implements HistoryRule {
         // A disk is not mirrored while it is being enlarged, so "grow" is harmless only if no node
         // is faulty.
         var harmlessKinds =
-                faultyNodeCount == 0 ? Set.of("snapshot", "backup", "grow") : Set.of("snapshot", "backup");
+                faultyNodeCount == 0
+                        ? Set.of("snapshot", "backup", "grow")
+                        : Set.of("snapshot", "backup");
         boolean vmWasDisrupted =
                 faults.stream()
                         .anyMatch(fault ->

@@ -83,7 +83,10 @@ public final class CoverageMatrix {
 
     public List<String> formatTable() {
         var lines = new ArrayList<String>();
-        lines.add(formatRow("faults by level", ALL_LEVELS.stream().map(CoverageMatrix::label).toList()));
+        lines.add(
+                formatRow(
+                        "faults by level",
+                        ALL_LEVELS.stream().map(CoverageMatrix::label).toList()));
         hitCounts.forEach((kind, row) ->
                 lines.add(
                         formatRow(

@@ -28,12 +28,14 @@ public final class HistoryChecker {
 
     /**
      * The result of a check.
+     *
      * @param violations the violated guarantees, in chronological order
      * @param inconclusiveReasons problems with the test run itself that could have hidden
-     * violations
+     *     violations
      * @param report a human-readable summary of the run
      */
-    public record Verdict(List<Violation> violations, List<String> inconclusiveReasons, List<String> report) {
+    public record Verdict(
+            List<Violation> violations, List<String> inconclusiveReasons, List<String> report) {
         public boolean isPassing() {
             return violations.isEmpty() && inconclusiveReasons.isEmpty();
         }

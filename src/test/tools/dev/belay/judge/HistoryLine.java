@@ -7,9 +7,10 @@ import java.util.Optional;
 /**
  * One event in the history file of a chaos test run. The format is {@code TIME SOURCE EVENT
  * name=value ...}.
+ *
  * @param at the time in nanoseconds, on one monotonic clock for the whole file
  * @param fields named values; the {@code text} field is written last, and is the only field that
- * may contain spaces
+ *     may contain spaces
  */
 public record HistoryLine(long at, String source, String event, Map<String, String> fields) {
     private static final String TEXT = "text";
@@ -17,6 +18,7 @@ public record HistoryLine(long at, String source, String event, Map<String, Stri
 
     /**
      * Parses the output of {@link #format}.
+     *
      * @throws IllegalArgumentException if the line is malformed
      */
     static HistoryLine parse(String line) {
@@ -43,7 +45,8 @@ public record HistoryLine(long at, String source, String event, Map<String, Stri
     }
 
     public String format() {
-        var line = new StringBuilder().append(at).append(' ').append(source).append(' ').append(event);
+        var line =
+                new StringBuilder().append(at).append(' ').append(source).append(' ').append(event);
         fields.forEach((name, value) -> {
             if (!name.equals(TEXT)) {
                 line.append(' ').append(name).append('=').append(value.replaceAll("\\s", "_"));

@@ -121,7 +121,10 @@ final class NoLostWritesRule implements HistoryRule {
         private void report(long at, String message) {
             violations.add(
                     new Violation(
-                            NAME, at, copy.vm(), "disk on %s: %s".formatted(copy.server(), message)));
+                            NAME,
+                            at,
+                            copy.vm(),
+                            "disk on %s: %s".formatted(copy.server(), message)));
         }
     }
 }

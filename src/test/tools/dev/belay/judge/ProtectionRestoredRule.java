@@ -29,7 +29,9 @@ final class ProtectionRestoredRule implements HistoryRule {
 
     private record FaultFreePeriod(Span span, List<String> precedingFaults) {
         long timeoutNanos() {
-            return (precedingFaults.stream().anyMatch(kind -> kind.startsWith("cut")) ? RECOVERY_TIMEOUT_AFTER_CUT : RECOVERY_TIMEOUT)
+            return (precedingFaults.stream().anyMatch(kind -> kind.startsWith("cut"))
+                            ? RECOVERY_TIMEOUT_AFTER_CUT
+                            : RECOVERY_TIMEOUT)
                     .toNanos();
         }
     }
@@ -54,7 +56,8 @@ final class ProtectionRestoredRule implements HistoryRule {
                                     "not protected for %d consecutive seconds within %d s after %s"
                                             .formatted(
                                                     MIN_STABLE_TIME.toSeconds(),
-                                                    Duration.ofNanos(period.timeoutNanos()).toSeconds(),
+                                                    Duration.ofNanos(period.timeoutNanos())
+                                                            .toSeconds(),
                                                     String.join(", ", period.precedingFaults()))));
                 }
             }
@@ -64,16 +67,22 @@ final class ProtectionRestoredRule implements HistoryRule {
 
     /** Returns the period after each group of overlapping faults. */
     private static List<FaultFreePeriod> faultFreePeriods(ChaosHistory history) {
-        var faults = history.faults().stream().sorted(Comparator.comparing(RecordedFault::from)).toList();
+        var faults =
+                history.faults().stream()
+                        .sorted(Comparator.comparing(RecordedFault::from))
+                        .toList();
         var periods = new ArrayList<FaultFreePeriod>();
         var faultKinds = new ArrayList<String>();
         long repairedAt = Long.MIN_VALUE;
         for (int i = 0; i <= faults.size(); i++) {
             var fault =
-                    i < faults.size() ? Optional.of(faults.get(i)) : Optional.<RecordedFault>empty();
+                    i < faults.size()
+                            ? Optional.of(faults.get(i))
+                            : Optional.<RecordedFault>empty();
             long from = fault.map(RecordedFault::from).orElse(history.end());
             if (!faultKinds.isEmpty() && from > repairedAt) {
-                periods.add(new FaultFreePeriod(new Span(repairedAt, from), List.copyOf(faultKinds)));
+                periods.add(
+                        new FaultFreePeriod(new Span(repairedAt, from), List.copyOf(faultKinds)));
                 faultKinds.clear();
             }
             if (fault.isPresent()) {
@@ -101,7 +110,8 @@ final class ProtectionRestoredRule implements HistoryRule {
             if (protectedSince > deadline && protectedSince != Long.MAX_VALUE) {
                 return false;
             }
-            if (protectedSince != Long.MAX_VALUE && sample.at() - protectedSince >= MIN_STABLE_TIME.toNanos()) {
+            if (protectedSince != Long.MAX_VALUE
+                    && sample.at() - protectedSince >= MIN_STABLE_TIME.toNanos()) {
                 return true;
             }
         }

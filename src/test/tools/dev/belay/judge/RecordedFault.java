@@ -4,6 +4,7 @@ import java.util.List;
 
 /**
  * A fault or operator command that a chaos test applied to the cluster.
+ *
  * @param nodes the affected nodes
  * @param vms the VMs to which the fault or command was applied directly
  * @param targetVm the VM whose resilience this fault was meant to test, or "" if none

@@ -5,9 +5,10 @@ import java.util.Map;
 /**
  * The timeline of taking a VM snapshot and then trying to revert to it. A revert is expected to
  * discard the writes since the snapshot.
+ *
  * @param stages the time at which each stage was reached. The snapshot's stages are {@code saving}
- * and {@code saved}. The revert's stages are {@code requested}, {@code accepted} and {@code over}
- * (finished).
+ *     and {@code saved}. The revert's stages are {@code requested}, {@code accepted} and {@code
+ *     over} (finished).
  */
 record RecordedRevert(String vm, Map<String, Long> stages) {
     /** Returns whether the write may be newer than the snapshot and older than the revert. */

@@ -29,7 +29,8 @@ final class SingleBootRule implements HistoryRule {
     /** Returns the replies that contain the VM's boot ID, in chronological order. */
     private static List<BootReply> bootReplies(ChaosHistory history, String vm) {
         return history.requests().stream()
-                .filter(request -> request.vm().equals(vm) && request.port() == ClientRequest.BOOT_ID_PORT)
+                .filter(request ->
+                        request.vm().equals(vm) && request.port() == ClientRequest.BOOT_ID_PORT)
                 .flatMap(request ->
                         request.reply().stream()
                                 .map(reply ->
@@ -44,7 +45,8 @@ final class SingleBootRule implements HistoryRule {
 
     private static List<Violation> checkVm(String vm, List<BootReply> bootReplies) {
         Map<String, BootReply> firstReplyByBoot = new LinkedHashMap<>();
-        bootReplies.forEach(bootReply -> firstReplyByBoot.putIfAbsent(bootReply.bootId(), bootReply));
+        bootReplies.forEach(
+                bootReply -> firstReplyByBoot.putIfAbsent(bootReply.bootId(), bootReply));
         var firstReplies = List.copyOf(firstReplyByBoot.values());
         var violations = new ArrayList<Violation>();
         for (var bootReply : bootReplies) {
@@ -63,7 +65,10 @@ final class SingleBootRule implements HistoryRule {
                                                     .formatted(
                                                             bootReply.bootId(),
                                                             bootReply.network(),
-                                                            (bootReply.sentAt() - newerBoot.reply().at())
+                                                            (bootReply.sentAt()
+                                                                            - newerBoot
+                                                                                    .reply()
+                                                                                    .at())
                                                                     / 1_000_000,
                                                             newerBoot.bootId(),
                                                             newerBoot.network()))));

@@ -2,6 +2,7 @@ package dev.belay.judge;
 
 /**
  * A VM's status, as reported by the cluster during a chaos test.
+ *
  * @param at the time of the sample, in nanoseconds
  * @param level the configured protection level
  * @param protection the current protection state

@@ -17,7 +17,8 @@ final class Database implements AutoCloseable {
         properties.setProperty("user", "bench");
         properties.setProperty("sslmode", "disable");
         properties.setProperty("connectTimeout", "30");
-        properties.setProperty("socketTimeout", Long.toString(SteadyClient.REPLY_TIMEOUT.toSeconds()));
+        properties.setProperty(
+                "socketTimeout", Long.toString(SteadyClient.REPLY_TIMEOUT.toSeconds()));
         try {
             connection =
                     DriverManager.getConnection(

@@ -36,8 +36,9 @@ public final class DatabaseLines implements AutoCloseable {
 
     /**
      * Reads the lines in order.
+     *
      * @param visitor a callback that receives each line's number and text, and returns false to
-     * stop reading
+     *     stop reading
      */
     public void read(BiPredicate<Long, String> visitor) throws IOException {
         boolean _ =

@@ -15,6 +15,7 @@ import java.util.Map;
 /**
  * A Debian test VM that runs nginx, OpenSSH, PostgreSQL and Samba. The script {@code
  * deployment/guest/programs.sh} builds its image.
+ *
  * @param imageDirectory the directory with the guest's disk image, kernel and keys
  */
 public record DebianGuest(String name, String address, Path imageDirectory) {
@@ -96,7 +97,11 @@ public record DebianGuest(String name, String address, Path imageDirectory) {
                 if (System.nanoTime() > deadline) {
                     throw new LabException(
                             "%s in VM %s did not respond within %d min; last error: %s"
-                                    .formatted(service, name, BOOT_TIMEOUT.toMinutes(), e.getMessage()),
+                                    .formatted(
+                                            service,
+                                            name,
+                                            BOOT_TIMEOUT.toMinutes(),
+                                            e.getMessage()),
                             e);
                 }
             }

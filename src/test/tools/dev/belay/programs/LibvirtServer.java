@@ -58,13 +58,16 @@ public record LibvirtServer(Lab lab, String name) {
     /** Returns a shell command that runs the Belay CLI on this server. */
     public String belayCommand(String args) {
         var nodeCommand = lab.nodeCommand();
-        return nodeCommand.subList(nodeCommand.indexOf(SCRIPT) + 1, nodeCommand.indexOf("node")).stream()
+        return nodeCommand
+                .subList(nodeCommand.indexOf(SCRIPT) + 1, nodeCommand.indexOf("node"))
+                .stream()
                 .map(Tool::shellQuote)
                 .collect(Collectors.joining(" ", "BELAY_API=" + lab.api(name) + " ", " " + args));
     }
 
     /**
      * Defines a test VM with {@code virt-install}, and returns its IP address.
+     *
      * @param disk the path of the qcow2 file to create
      */
     public String install(String vm, String disk, String options) {

@@ -22,7 +22,8 @@ public final class PersistentClients implements AutoCloseable {
     private final Map<String, SteadyClient> databaseClients = new HashMap<>();
 
     /** The combined results of all web clients or all database clients. */
-    public record Statistics(long replies, Duration longestWait, long wrongReplies, List<String> disconnectReasons) {
+    public record Statistics(
+            long replies, Duration longestWait, long wrongReplies, List<String> disconnectReasons) {
         private static Statistics of(List<SteadyClient.Stats> perClient) {
             return new Statistics(
                     perClient.stream().mapToLong(SteadyClient.Stats::replies).sum(),
@@ -79,7 +80,8 @@ public final class PersistentClients implements AutoCloseable {
     public TransactionAudit stopAndAudit() throws IOException {
         webClients.forEach(SteadyClient::finish);
         var acknowledgedByWriter = new HashMap<String, Long>();
-        databaseClients.forEach((name, writer) -> acknowledgedByWriter.put(name, writer.finish().replies()));
+        databaseClients.forEach(
+                (name, writer) -> acknowledgedByWriter.put(name, writer.finish().replies()));
         return TransactionAudit.of(guest, acknowledgedByWriter);
     }
 

@@ -11,11 +11,13 @@ import java.util.Map;
 
 /**
  * Compares the transactions that the guest's database acknowledged with those that it stored.
+ *
  * @param unexpected the number of stored transactions that no client sent
  * @param totals the sum of the amounts in each of pgbench's four tables; all four sums must be
- * equal
+ *     equal
  */
-public record TransactionAudit(long acknowledged, long missing, long duplicated, long unexpected, List<Long> totals) {
+public record TransactionAudit(
+        long acknowledged, long missing, long duplicated, long unexpected, List<Long> totals) {
     private static final List<String> TOTAL_QUERIES =
             List.of(
                     "select sum(abalance) from pgbench_accounts",
@@ -26,10 +28,12 @@ public record TransactionAudit(long acknowledged, long missing, long duplicated,
     /**
      * Audits the guest's database. Each writer may have one stored transaction that was not
      * acknowledged, because the reply may have been lost.
+     *
      * @param acknowledgedByWriter the number of acknowledged transactions, keyed by {@link
-     * DatabaseWriter} name
+     *     DatabaseWriter} name
      */
-    public static TransactionAudit of(DebianGuest guest, Map<String, Long> acknowledgedByWriter) throws IOException {
+    public static TransactionAudit of(DebianGuest guest, Map<String, Long> acknowledgedByWriter)
+            throws IOException {
         try (var database = new Database(guest)) {
             var storedByWriter = new HashMap<String, List<Long>>();
             for (var writer : acknowledgedByWriter.keySet()) {
@@ -50,9 +54,13 @@ public record TransactionAudit(long acknowledged, long missing, long duplicated,
 
     /**
      * Audits data that has already been read.
+     *
      * @param storedByWriter the stored transaction numbers of each writer
      */
-    static TransactionAudit of(Map<String, Long> acknowledgedByWriter, Map<String, List<Long>> storedByWriter, List<Long> totals) {
+    static TransactionAudit of(
+            Map<String, Long> acknowledgedByWriter,
+            Map<String, List<Long>> storedByWriter,
+            List<Long> totals) {
         long missing = 0;
         long duplicated = 0;
         long unexpected = 0;
@@ -66,11 +74,14 @@ public record TransactionAudit(long acknowledged, long missing, long duplicated,
                             - distinct.stream().filter(number -> number <= acknowledged).count();
             unexpected += distinct.stream().filter(number -> number > acknowledged + 1).count();
         }
-        long totalAcknowledged = acknowledgedByWriter.values().stream().mapToLong(Long::longValue).sum();
-        return new TransactionAudit(totalAcknowledged, missing, duplicated, unexpected, List.copyOf(totals));
+        long totalAcknowledged =
+                acknowledgedByWriter.values().stream().mapToLong(Long::longValue).sum();
+        return new TransactionAudit(
+                totalAcknowledged, missing, duplicated, unexpected, List.copyOf(totals));
     }
 
-    private static List<Long> readTransactionNumbers(Database database, String writer) throws IOException {
+    private static List<Long> readTransactionNumbers(Database database, String writer)
+            throws IOException {
         return database.execute(connection -> {
             try (var statement =
                     connection.prepareStatement(

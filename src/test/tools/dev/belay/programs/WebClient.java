@@ -98,7 +98,8 @@ public final class WebClient implements GuestConnection {
             trustStore.load(null, null);
             trustStore.setCertificateEntry(
                     "guest", CertificateFactory.getInstance("X.509").generateCertificate(file));
-            var trustManagerFactory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            var trustManagerFactory =
+                    TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
             trustManagerFactory.init(trustStore);
             var context = SSLContext.getInstance("TLS");
             context.init(null, trustManagerFactory.getTrustManagers(), null);

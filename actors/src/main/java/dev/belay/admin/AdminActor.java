@@ -1,8 +1,8 @@
 package dev.belay.admin;
 
+import dev.belay.cluster.Singletons;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.NodeVersions;
-import dev.belay.cluster.Singletons;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.RequestAudited;
@@ -37,10 +37,15 @@ public final class AdminActor {
     /** A message to this actor. Commands are sent only within a node. */
     public sealed interface Command {}
 
-    public record ToVm(VmName vm, VmInput.Request input, RequestAudited audit, ActorRef<Reply<VmState>> replyTo)
+    public record ToVm(
+            VmName vm,
+            VmInput.Request input,
+            RequestAudited audit,
+            ActorRef<Reply<VmState>> replyTo)
             implements Command {}
 
-    public record GetVmState(VmName vm, ActorRef<VmEntity.CurrentState> replyTo) implements Command {}
+    public record GetVmState(VmName vm, ActorRef<VmEntity.CurrentState> replyTo)
+            implements Command {}
 
     public record ToServer(
             ServerName server,
@@ -77,6 +82,7 @@ public final class AdminActor {
 
     /**
      * Creates the actor's behavior.
+     *
      * @param requiredVersion returns the lowest cluster version that supports an input
      */
     public static Behavior<Command> create(
@@ -99,7 +105,8 @@ public final class AdminActor {
         // The first cluster version does not support audit information in requests.
         boolean includeAudit = versions.clusterVersion() > ClusterVersion.FIRST;
         switch (command) {
-            case ToVm(var vm, var input, var audit, var replyTo) when acceptOrReject(input, replyTo) -> {
+            case ToVm(var vm, var input, var audit, var replyTo)
+                    when acceptOrReject(input, replyTo) -> {
                 var request = new VmEntity.Request(input, replyTo);
                 sharding.entityRefFor(VmEntity.KEY, vm.value())
                         .tell(includeAudit ? new VmEntity.AuditedRequest(audit, request) : request);
@@ -108,18 +115,29 @@ public final class AdminActor {
                     when acceptOrReject(input, replyTo) -> {
                 var request = new ServerEntity.Request(input, replyTo);
                 sharding.entityRefFor(ServerEntity.KEY, server.value())
-                        .tell(includeAudit ? new ServerEntity.AuditedRequest(audit, request) : request);
+                        .tell(
+                                includeAudit
+                                        ? new ServerEntity.AuditedRequest(audit, request)
+                                        : request);
             }
-            case ToCluster(var input, var audit, var replyTo) when acceptOrReject(input, replyTo) -> {
+            case ToCluster(var input, var audit, var replyTo)
+                    when acceptOrReject(input, replyTo) -> {
                 var request = new ClusterEntity.Request(input, replyTo);
                 sharding.entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
-                        .tell(includeAudit ? new ClusterEntity.AuditedRequest(audit, request) : request);
+                        .tell(
+                                includeAudit
+                                        ? new ClusterEntity.AuditedRequest(audit, request)
+                                        : request);
             }
             case ToSingleton<?, ?>(var singleton, var request)
-                    when isMemberListOfNewCluster(singleton) || acceptOrReject(request.input(), request.replyTo()) ->
+                    when isMemberListOfNewCluster(singleton)
+                            || acceptOrReject(request.input(), request.replyTo()) ->
                     sharding.entityRefFor(SingletonEntity.key(singleton.region()), singleton.id())
                             .tell(request);
-            case ToVm _, ToServer _, ToCluster _, ToSingleton<?, ?> _ -> {} // Already rejected by acceptOrReject.
+            case ToVm _,
+                    ToServer _,
+                    ToCluster _,
+                    ToSingleton<?, ?> _ -> {} // Already rejected by acceptOrReject.
             case GetVmState(var vm, var replyTo) ->
                     sharding.entityRefFor(VmEntity.KEY, vm.value())
                             .tell(new VmEntity.GetState(replyTo));
@@ -134,7 +152,8 @@ public final class AdminActor {
      * a more specific explanation.
      */
     private boolean isMemberListOfNewCluster(Singleton<?, ?, ?> singleton) {
-        return singleton.equals(Singletons.MEMBERS) && versions.clusterVersion() == ClusterVersion.FIRST;
+        return singleton.equals(Singletons.MEMBERS)
+                && versions.clusterVersion() == ClusterVersion.FIRST;
     }
 
     /**

@@ -22,22 +22,26 @@ public interface EntityRequests {
     /**
      * A VM's state as reported by its entity. If the entity does not reply in time, the state comes
      * from this node's copy of the journal.
+     *
      * @param current whether the entity replied and the journal has a Raft leader. If false, this
-     * node may be partitioned from the others and the state may be stale
+     *     node may be partitioned from the others and the state may be stale
      */
     record VmLookup(VmState state, boolean current) {}
 
     CompletionStage<VmLookup> lookUp(VmName vm);
 
-    CompletionStage<Reply<VmState>> request(VmName vm, VmInput.Request request, RequestAudited audit);
+    CompletionStage<Reply<VmState>> request(
+            VmName vm, VmInput.Request request, RequestAudited audit);
 
     CompletionStage<Reply<NodeInfo>> request(
             ServerName server, ServerInput.Request request, RequestAudited audit);
 
-    CompletionStage<Reply<ClusterState>> request(ClusterInput.Request request, RequestAudited audit);
+    CompletionStage<Reply<ClusterState>> request(
+            ClusterInput.Request request, RequestAudited audit);
 
     /**
      * Sends a request to a singleton entity.
+     *
      * @param audit identifies the requester; empty for Belay's internal requests
      */
     <I, S> CompletionStage<Reply<S>> request(

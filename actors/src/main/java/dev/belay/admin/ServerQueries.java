@@ -3,8 +3,8 @@ package dev.belay.admin;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
 import dev.belay.server.GuestStreams;
-import dev.belay.server.ServerQueryHandler;
 import dev.belay.server.ServerNode;
+import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -34,7 +34,9 @@ public interface ServerQueries {
 
     /** Opens a bidirectional stream, allowing extra time for it to open. */
     default CompletionStage<Reply<GuestStreams>> open(
-            ServerName server, Query<ServerQueryHandler.ChannelOpened> query, Duration extraTimeout) {
+            ServerName server,
+            Query<ServerQueryHandler.ChannelOpened> query,
+            Duration extraTimeout) {
         return open(server, query);
     }
 

@@ -41,7 +41,8 @@ public final class BackupHistory {
     private final Map<VmName, List<String>> restoredImages = new HashMap<>();
     private final Map<VmName, Vm> vmsBeforeRevert = new HashMap<>();
     private final Map<VmName, Deque<String>> scheduledBackups = new HashMap<>();
-    private final Map<String, SequencedMap<ServerName, StoredBackup>> latestBackupsByTarget = new HashMap<>();
+    private final Map<String, SequencedMap<ServerName, StoredBackup>> latestBackupsByTarget =
+            new HashMap<>();
 
     /** Applies a journal entry. The caller must pass every entry, in order. */
     public synchronized void apply(JournalFeed.Entry entry) {
@@ -70,9 +71,11 @@ public final class BackupHistory {
                 vmsBeforeRevert.remove(vm);
             }
             case BackupPlanEvent.BackupTried(_, var vm, var attempt) ->
-                    attempt.directory().ifPresent(directory -> recordScheduledBackup(vm, directory));
+                    attempt.directory()
+                            .ifPresent(directory -> recordScheduledBackup(vm, directory));
             case BackupPlanEvent.BackupStored(_, _, var backup) ->
-                    latestBackupsByTarget.computeIfAbsent(parent(backup.directory()), _ -> new LinkedHashMap<>())
+                    latestBackupsByTarget
+                            .computeIfAbsent(parent(backup.directory()), _ -> new LinkedHashMap<>())
                             .putLast(backup.server(), backup);
             default -> {}
         }
@@ -129,7 +132,9 @@ public final class BackupHistory {
                         .filter(path -> isScheduled && parent(path).equals(target))
                         .map(path -> path.substring(path.lastIndexOf('/') + 1))
                         .toList();
-        var previousBackups = List.copyOf(latestBackupsByTarget.getOrDefault(target, new LinkedHashMap<>()).values());
+        var previousBackups =
+                List.copyOf(
+                        latestBackupsByTarget.getOrDefault(target, new LinkedHashMap<>()).values());
         return Optional.ofNullable(vmIds.get(spec.name()))
                 .map(id ->
                         new BackupContext(

@@ -13,6 +13,7 @@ import java.util.Optional;
  * The VM identity to which backups and snapshots belong. An identity can outlive a deleted VM. A
  * new VM of the same name inherits it only if the new VM is restored from the old VM's backup,
  * reuses the old disks, or is the same libvirt domain.
+ *
  * @param vmIds the IDs of all VMs that have had this identity, oldest first
  * @param targets the directories in which the VM's backups were stored
  * @param backups the disk names in each backup, keyed by the backup's directory name

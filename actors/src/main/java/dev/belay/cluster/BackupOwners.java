@@ -4,8 +4,8 @@ import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -59,7 +59,8 @@ public final class BackupOwners {
         for (var predecessor : generationsNamed(spec.name())) {
             if (source.filter(predecessor.identity.backups::containsKey).isPresent()
                     || (domain.isPresent()
-                            && domain.equals(predecessor.spec.adopted().map(AdoptedDomain::uuid)))) {
+                            && domain.equals(
+                                    predecessor.spec.adopted().map(AdoptedDomain::uuid)))) {
                 generation.identity = predecessor.identity;
             }
         }
@@ -69,6 +70,7 @@ public final class BackupOwners {
 
     /**
      * Applies an event to an existing VM.
+     *
      * @param spec the VM's specification after the event
      */
     synchronized void apply(VmSpec spec, VmEvent event) {
@@ -80,7 +82,8 @@ public final class BackupOwners {
                 && sourceVm.isEmpty()) {
             generationsNamed(spec.name()).stream()
                     .filter(predecessor ->
-                            predecessor.deletion.orElse(null) instanceof VmEvent.VmDeleted(_, var lastEpoch)
+                            predecessor.deletion.orElse(null)
+                                            instanceof VmEvent.VmDeleted(_, var lastEpoch)
                                     && !disks.lastEpoch().isAfter(lastEpoch))
                     .findFirst()
                     .ifPresent(predecessor -> vm.identity = predecessor.identity);
@@ -102,7 +105,8 @@ public final class BackupOwners {
                                 backup.removed().forEach(vm.identity.backups::remove);
                             });
             case BackupPlanEvent.SnapshotEvent snapshotEvent ->
-                    findGeneration(snapshotEvent.snapshot().vmId()).ifPresent(vm -> add(vm, snapshotEvent.snapshot()));
+                    findGeneration(snapshotEvent.snapshot().vmId())
+                            .ifPresent(vm -> add(vm, snapshotEvent.snapshot()));
             case BackupPlanEvent.BackupRemoved(_, _, var id, var name, var directory) ->
                     findGeneration(id).ifPresent(vm -> remove(vm.identity, name, directory));
         }
@@ -123,7 +127,9 @@ public final class BackupOwners {
     private static void remove(Identity identity, String name, String directory) {
         identity.backups.remove(baseName(directory));
         identity.snapshots =
-                identity.snapshots.stream().filter(snapshot -> !snapshot.isReplacedBy(name, directory)).toList();
+                identity.snapshots.stream()
+                        .filter(snapshot -> !snapshot.isReplacedBy(name, directory))
+                        .toList();
     }
 
     /**
@@ -165,7 +171,8 @@ public final class BackupOwners {
      */
     public synchronized boolean hasInheritedSchedule(VmName name) {
         var scheduleOwner = scheduleOwners.get(name);
-        return scheduleOwner != null && !scheduleOwner.identity.equals(generationsNamed(name).getLast().identity);
+        return scheduleOwner != null
+                && !scheduleOwner.identity.equals(generationsNamed(name).getLast().identity);
     }
 
     private BackupOwner toOwner(Generation vm) {

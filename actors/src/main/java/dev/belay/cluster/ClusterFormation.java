@@ -31,11 +31,13 @@ public interface ClusterFormation {
     /**
      * Requests permission to create a cluster. Only the node's latest process can receive
      * permission.
+     *
      * @param requireAllVoters whether to require that all voters, not just a majority, have booted
-     * but not joined. In that case no cluster can exist, so the caller need not search for one
-     * first
+     *     but not joined. In that case no cluster can exist, so the caller need not search for one
+     *     first
      */
-    CompletionStage<FoundingResult> requestFounding(ServerName node, UUID runId, boolean requireAllVoters);
+    CompletionStage<FoundingResult> requestFounding(
+            ServerName node, UUID runId, boolean requireAllVoters);
 
     /** Records that the process is a member of the newest cluster generation. */
     CompletionStage<Void> recordJoin(ServerName node, UUID runId);

@@ -4,8 +4,8 @@ import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.cluster.ClusterEvent;
-import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.DisarmPeriod;
@@ -14,11 +14,11 @@ import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.ValidityPeriod;
-import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.placement.FailoverCapacity;
 import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.placement.VmPriority;
-import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -192,7 +192,8 @@ public final class ClusterModel implements AutoCloseable {
                     servers.put(
                             name,
                             ServerEventApplier.apply(
-                                    servers.getOrDefault(name, ServerEventApplier.INITIAL_STATE), event));
+                                    servers.getOrDefault(name, ServerEventApplier.INITIAL_STATE),
+                                    event));
                 }
                 case ClusterEvent event -> {
                     cluster = ClusterStateMachine.apply(cluster, event);
@@ -228,7 +229,9 @@ public final class ClusterModel implements AutoCloseable {
                                         token ->
                                                 previousLifetimes.getOrDefault(
                                                         token,
-                                                        new ValidityPeriod(at, token.credential().expiresAt()))));
+                                                        new ValidityPeriod(
+                                                                at,
+                                                                token.credential().expiresAt()))));
     }
 
     /**
@@ -256,7 +259,11 @@ public final class ClusterModel implements AutoCloseable {
                 state instanceof Present present && !present.vm().spec().after().isEmpty());
         updateIndex(existingVms, name, state, true);
         updateIndex(activeVms, name, state, !VmPendingActions.isIdle(state));
-        updateIndex(vmsClaimingMemory, name, state, VmPriority.memoryClaim(state, Optional.empty()).isPresent());
+        updateIndex(
+                vmsClaimingMemory,
+                name,
+                state,
+                VmPriority.memoryClaim(state, Optional.empty()).isPresent());
     }
 
     private static void updateIndex(
@@ -295,12 +302,15 @@ public final class ClusterModel implements AutoCloseable {
 
     /**
      * Records which nodes are reachable.
+     *
      * @param reachableNodes the nodes that this node reaches directly
      * @param respondingNodes the nodes that this node or any node on the majority side reaches
      */
-    public void updateReachability(Set<ServerName> reachableNodes, Set<ServerName> respondingNodes) {
+    public void updateReachability(
+            Set<ServerName> reachableNodes, Set<ServerName> respondingNodes) {
         var newRespondingSince = new HashMap<ServerName, TimeMark>();
-        respondingNodes.forEach(name -> newRespondingSince.put(name, respondingSince.getOrDefault(name, TimeMark.now())));
+        respondingNodes.forEach(name ->
+                newRespondingSince.put(name, respondingSince.getOrDefault(name, TimeMark.now())));
         respondingSince = Map.copyOf(newRespondingSince);
         if (!reachable.equals(reachableNodes)) {
             reachable = Set.copyOf(reachableNodes);
@@ -335,7 +345,9 @@ public final class ClusterModel implements AutoCloseable {
         return !respondingSince.containsKey(name)
                 && server(name)
                         .flatMap(ServerState::live)
-                        .filter(live -> UnreachablePairs.hostsOnlyUnreachablePairs(live, this::vm, this::isPairMemberUnreachable))
+                        .filter(live ->
+                                UnreachablePairs.hostsOnlyUnreachablePairs(
+                                        live, this::vm, this::isPairMemberUnreachable))
                         .isPresent();
     }
 
@@ -345,7 +357,8 @@ public final class ClusterModel implements AutoCloseable {
      */
     private boolean isPairMemberUnreachable(RunRight member) {
         var firstResponse = respondingSince.get(member.server());
-        boolean responding = firstResponse != null && firstResponse.isOlderThan(RECONNECT_GRACE_PERIOD);
+        boolean responding =
+                firstResponse != null && firstResponse.isOlderThan(RECONNECT_GRACE_PERIOD);
         return !responding
                 && servers.get(member.server()) instanceof ServerState.Registered registered
                 && registered.server().incarnation().equals(member.incarnation());
@@ -357,7 +370,8 @@ public final class ClusterModel implements AutoCloseable {
                 && activeVms.values().stream()
                         .flatMap(vm ->
                                 Stream.concat(
-                                        RunRights.current(vm).stream(), RunRights.secondary(vm).stream()))
+                                        RunRights.current(vm).stream(),
+                                        RunRights.secondary(vm).stream()))
                         .anyMatch(runRight -> runRight.server().equals(name));
     }
 
@@ -401,7 +415,10 @@ public final class ClusterModel implements AutoCloseable {
     public List<Concern> expiringTokens(Instant now) {
         return tokenLifetimes.entrySet().stream()
                 .flatMap(token ->
-                        token.getValue().tokenConcern(token.getKey().credential().name(), now).stream())
+                        token
+                                .getValue()
+                                .tokenConcern(token.getKey().credential().name(), now)
+                                .stream())
                 .toList();
     }
 
@@ -411,8 +428,13 @@ public final class ClusterModel implements AutoCloseable {
 
     /** Returns the cluster state, with any disarm period converted to this node's clock. */
     public ClusterState cluster() {
-        return cluster instanceof ClusterState.Disarmed(var disarmNumber, var disarmPeriod, var leaseTerms)
-                ? new ClusterState.Disarmed(disarmNumber, disarmCountdown.toLocalClock(disarmNumber, disarmPeriod), leaseTerms)
+        return cluster
+                        instanceof
+                        ClusterState.Disarmed(var disarmNumber, var disarmPeriod, var leaseTerms)
+                ? new ClusterState.Disarmed(
+                        disarmNumber,
+                        disarmCountdown.toLocalClock(disarmNumber, disarmPeriod),
+                        leaseTerms)
                 : cluster;
     }
 
@@ -424,7 +446,8 @@ public final class ClusterModel implements AutoCloseable {
         var disarmPeriod = cluster().disarmPeriod();
         var cached = cachedView;
         long currentChangeCount = changeCount.get();
-        if (cached.changeCount() == currentChangeCount && cached.view().disarmPeriod().equals(disarmPeriod)) {
+        if (cached.changeCount() == currentChangeCount
+                && cached.view().disarmPeriod().equals(disarmPeriod)) {
             return cached.view();
         }
         var rebuiltView = buildView(disarmPeriod);
@@ -442,7 +465,8 @@ public final class ClusterModel implements AutoCloseable {
                                                 .formerNames()
                                                 .contains(entry.getKey()))
                                 .sorted(Comparator.comparing(entry -> entry.getKey().value()))
-                                .flatMap(entry -> serverView(entry.getKey(), entry.getValue()).stream())
+                                .flatMap(entry ->
+                                        serverView(entry.getKey(), entry.getValue()).stream())
                                 .toList(),
                         disarmPeriod,
                         vmsClaimingMemory.values().stream()
@@ -452,7 +476,8 @@ public final class ClusterModel implements AutoCloseable {
                 vmsWithStartOrder.values().stream()
                         .flatMap(vm -> vm.vm().spec().after().stream())
                         .collect(Collectors.toSet());
-        return StartOrder.withRelatedVms(baseView, activeVms.values(), bootingVms::containsKey, dependencies);
+        return StartOrder.withRelatedVms(
+                baseView, activeVms.values(), bootingVms::containsKey, dependencies);
     }
 
     /**
@@ -463,7 +488,8 @@ public final class ClusterModel implements AutoCloseable {
         var cached = cachedDisplayView;
         long currentChangeCount = changeCount.get();
         var view = view();
-        if (cached.changeCount() == currentChangeCount && cached.view().disarmPeriod().equals(view.disarmPeriod())) {
+        if (cached.changeCount() == currentChangeCount
+                && cached.view().disarmPeriod().equals(view.disarmPeriod())) {
             return cached.view();
         }
         var viewWithShortages = view.with(FailoverCapacity.shortages(view, activeVms.values()));
@@ -477,7 +503,8 @@ public final class ClusterModel implements AutoCloseable {
      */
     private int pendingReservationsMiB(ServerName server, ServerState.Live state) {
         return activeVms.values().stream()
-                .filter(vm -> vm instanceof VmState.Placing placing && placing.candidate().equals(server))
+                .filter(vm ->
+                        vm instanceof VmState.Placing placing && placing.candidate().equals(server))
                 .filter(vm -> !state.reservations().containsKey(vm.vm().spec().name()))
                 .mapToInt(vm -> vm.vm().spec().memoryMiB())
                 .sum();
@@ -487,7 +514,12 @@ public final class ClusterModel implements AutoCloseable {
         return switch (state) {
             case ServerState.Unknown _ -> Optional.empty();
             case ServerState.Live live ->
-                    Optional.of(serverView(name, live, true, live.freeMiB() - pendingReservationsMiB(name, live)));
+                    Optional.of(
+                            serverView(
+                                    name,
+                                    live,
+                                    true,
+                                    live.freeMiB() - pendingReservationsMiB(name, live)));
             case ServerState.Suspect suspect ->
                     Optional.of(serverView(name, suspect, true, suspect.live().freeMiB()));
             case ServerState.Fencing fencing -> Optional.of(serverView(name, fencing, false, 0));
@@ -495,7 +527,8 @@ public final class ClusterModel implements AutoCloseable {
         };
     }
 
-    private ServerView serverView(ServerName name, ServerState.Registered state, boolean live, int freeMiB) {
+    private ServerView serverView(
+            ServerName name, ServerState.Registered state, boolean live, int freeMiB) {
         return new ServerView(
                 name,
                 state.server().incarnation(),
@@ -503,12 +536,15 @@ public final class ClusterModel implements AutoCloseable {
                 isReachable(name),
                 state instanceof ServerState.Suspect,
                 state.failures().quarantined(),
-                state instanceof ServerState.Live liveState && liveState.fencingSuspension().isPresent(),
+                state instanceof ServerState.Live liveState
+                        && liveState.fencingSuspension().isPresent(),
                 freeMiB,
                 state.server().memoryMiB(),
                 state.maintenance(),
                 ServerState.live(state).flatMap(ServerState.Live::qemu),
                 ServerState.live(state).map(ServerState.Live::components).orElse(List.of()),
-                ServerState.live(state).map(ServerState.Live::missingPrerequisites).orElse(Map.of()));
+                ServerState.live(state)
+                        .map(ServerState.Live::missingPrerequisites)
+                        .orElse(Map.of()));
     }
 }

@@ -20,11 +20,13 @@ import scala.jdk.javaapi.CollectionConverters;
  * VMs). It places an entity on a server that the entity manages only if no other voting node is
  * alive (safety.md 25). Each entity has its own shard so that it can be placed individually.
  */
-public final class CoordinatorAllocationStrategy extends ShardCoordinator.AbstractShardAllocationStrategy {
+public final class CoordinatorAllocationStrategy
+        extends ShardCoordinator.AbstractShardAllocationStrategy {
     /**
      * The facts that determine an entity's placement.
+     *
      * @param servers the servers that the entity manages, if any. For a VM's entity, the VM's
-     * primary server comes first
+     *     primary server comes first
      * @param settled whether the entity has no pending action and may therefore be relocated
      */
     public record EntityInfo(List<ServerName> servers, boolean settled) {
@@ -41,9 +43,11 @@ public final class CoordinatorAllocationStrategy extends ShardCoordinator.Abstra
 
     /**
      * Creates the strategy.
+     *
      * @param entityLookup looks up an entity by shard ID, which equals the entity ID
      */
-    public CoordinatorAllocationStrategy(NodeDirectory directory, Function<String, EntityInfo> entityLookup) {
+    public CoordinatorAllocationStrategy(
+            NodeDirectory directory, Function<String, EntityInfo> entityLookup) {
         this.directory = directory;
         this.entityLookup = entityLookup;
     }
@@ -56,8 +60,8 @@ public final class CoordinatorAllocationStrategy extends ShardCoordinator.Abstra
                 allocations.keySet().stream()
                         .min(
                                 Comparator.comparingInt((ActorRef region) -> cost(region, entity))
-                                        .thenComparingInt(
-                                                region -> allocations.getOrDefault(region, NO_SHARDS).size())
+                                        .thenComparingInt(region ->
+                                                allocations.getOrDefault(region, NO_SHARDS).size())
                                         .thenComparing(region -> host(region).orElse("")))
                         .orElse(requester));
     }
@@ -69,7 +73,8 @@ public final class CoordinatorAllocationStrategy extends ShardCoordinator.Abstra
             return Futures.successful(Set.of());
         }
         for (var region : allocations.keySet()) {
-            for (var shard : CollectionConverters.asJava(allocations.getOrDefault(region, NO_SHARDS))) {
+            for (var shard :
+                    CollectionConverters.asJava(allocations.getOrDefault(region, NO_SHARDS))) {
                 var entity = entityLookup.apply(shard);
                 int lowestCost =
                         allocations.keySet().stream()

@@ -16,6 +16,7 @@ import java.util.function.LongSupplier;
 public final class DisarmCountdown {
     /**
      * The time left in a disarm period.
+     *
      * @param number the sequence number of the period, or 0 if no countdown has started
      */
     public record Remaining(long number, Duration duration) {}
@@ -35,6 +36,7 @@ public final class DisarmCountdown {
 
     /**
      * Creates a countdown.
+     *
      * @param clock the wall clock, used only for display
      * @param nanoClock a monotonic clock
      */
@@ -56,7 +58,9 @@ public final class DisarmCountdown {
     }
 
     public synchronized Remaining remaining() {
-        var duration = Duration.ofNanos(currentDisarmNumber == 0 ? 0 : deadlineNanos - nanoClock.getAsLong());
+        var duration =
+                Duration.ofNanos(
+                        currentDisarmNumber == 0 ? 0 : deadlineNanos - nanoClock.getAsLong());
         return new Remaining(currentDisarmNumber, duration.isNegative() ? Duration.ZERO : duration);
     }
 
@@ -72,7 +76,12 @@ public final class DisarmCountdown {
         var period = adjustedPeriod.orElse(storedPeriod);
         if (Duration.between(period.until(), endsAt).abs().compareTo(CLOCK_TOLERANCE) > 0) {
             var startedAt = endsAt.minus(storedPeriod.duration()).truncatedTo(ChronoUnit.SECONDS);
-            period = new DisarmPeriod(startedAt, storedPeriod.duration(), storedPeriod.requestedBy(), storedPeriod.reason());
+            period =
+                    new DisarmPeriod(
+                            startedAt,
+                            storedPeriod.duration(),
+                            storedPeriod.requestedBy(),
+                            storedPeriod.reason());
             adjustedPeriod = Optional.of(period);
         }
         return period;
@@ -84,6 +93,8 @@ public final class DisarmCountdown {
      */
     public Optional<Duration> remainingTime(long disarmNumber) {
         var remaining = remaining();
-        return remaining.number() == disarmNumber ? Optional.of(remaining.duration()) : Optional.empty();
+        return remaining.number() == disarmNumber
+                ? Optional.of(remaining.duration())
+                : Optional.empty();
     }
 }

@@ -10,8 +10,9 @@ import java.util.concurrent.CompletionStage;
 public interface JournalFeed {
     /**
      * A stored event.
+     *
      * @param offset the position in the global order. The events of Belay's entities are numbered
-     * consecutively from 1
+     *     consecutively from 1
      * @param persistenceId for example {@code vm|web} or {@code server|alpha}
      */
     record Entry(long offset, String persistenceId, long sequenceNr, Object event) {}
@@ -28,6 +29,7 @@ public interface JournalFeed {
     /**
      * Registers a listener that is called, on any thread, soon after new entries become readable on
      * this node.
+     *
      * @return an action that unregisters the listener
      */
     Runnable onAppend(Runnable listener);

@@ -25,6 +25,7 @@ final class MinorityWaitPolicy {
 
     /**
      * Returns whether this side should keep waiting.
+     *
      * @param hasMajority whether this side has a majority of the voters in the Pekko cluster
      * @param hasQuorum whether this node's journal has a quorum
      * @param now the time on a monotonic clock

@@ -18,6 +18,7 @@ public final class NodeDirectory {
 
     /**
      * A cluster node.
+     *
      * @param address the address on the cluster network
      * @param api the URL of the admin endpoint, for display
      */

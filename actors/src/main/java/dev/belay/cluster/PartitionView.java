@@ -38,8 +38,12 @@ public final class PartitionView {
         this.members = Set.copyOf(members);
         CollectionConverters.asJava(reachability.observersGroupedByUnreachable())
                 .forEach((subject, observers) ->
-                        observersByUnreachable.put(subject, CollectionConverters.asJava(observers)));
-        localSide = members.stream().filter(this::isOnLocalSide).collect(Collectors.toUnmodifiableSet());
+                        observersByUnreachable.put(
+                                subject, CollectionConverters.asJava(observers)));
+        localSide =
+                members.stream()
+                        .filter(this::isOnLocalSide)
+                        .collect(Collectors.toUnmodifiableSet());
         isMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
     }
 
@@ -55,12 +59,14 @@ public final class PartitionView {
 
     /**
      * Returns whether a node should remain a member even though some nodes cannot reach it.
+     *
      * @param isDowningOtherNode whether another node is being downed. Its removal needs the
-     * agreement of all remaining members. A broken link prevents that agreement, so one end of each
-     * broken link must be downed too
+     *     agreement of all remaining members. A broken link prevents that agreement, so one end of
+     *     each broken link must be downed too
      */
     boolean shouldKeep(UniqueAddress node, boolean isDowningOtherNode) {
-        return isReachedByMajoritySide(node) && !(isDowningOtherNode && hasHigherAddressOnBrokenLink(node));
+        return isReachedByMajoritySide(node)
+                && !(isDowningOtherNode && hasHigherAddressOnBrokenLink(node));
     }
 
     public boolean isReachedByMajoritySide(UniqueAddress node) {

@@ -24,9 +24,11 @@ public final class PartitionWorkload extends Setup {
 
     /**
      * Creates the setup object.
+     *
      * @param hasQuorum reports whether this node's journal has a quorum
      */
-    public PartitionWorkload(NodeDirectory directory, ClusterModel model, BooleanSupplier hasQuorum) {
+    public PartitionWorkload(
+            NodeDirectory directory, ClusterModel model, BooleanSupplier hasQuorum) {
         this.directory = directory;
         this.model = model;
         this.hasQuorum = hasQuorum;

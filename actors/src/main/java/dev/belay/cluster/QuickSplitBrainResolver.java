@@ -141,7 +141,10 @@ public final class QuickSplitBrainResolver extends DowningProvider {
                                 "quorum lost; not downing any node because VMs are on this side of the partition");
             }
             wasWaiting = mustWait;
-            var downedNodes = mustWait || shouldPostpone(decision) ? noNodes() : downUnlessReachable(decision);
+            var downedNodes =
+                    mustWait || shouldPostpone(decision)
+                            ? noNodes()
+                            : downUnlessReachable(decision);
             downingSelf =
                     decision == DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$
                             && downedNodes.contains(selfUniqueAddress());
@@ -166,7 +169,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
 
         private boolean isReconnecting(Address node) {
             var now = Duration.ofNanos(System.nanoTime());
-            return node.getHost().filter(host -> reconnectingServers.contains(host, now)).isPresent();
+            return node.getHost()
+                    .filter(host -> reconnectingServers.contains(host, now))
+                    .isPresent();
         }
 
         private Set<UniqueAddress> downUnlessReachable(DowningStrategy.Decision decision) {
@@ -203,7 +208,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             }
             var partition = partitionView();
             var localSide =
-                    partition.localSide().stream().map(UniqueAddress::address).collect(Collectors.toSet());
+                    partition.localSide().stream()
+                            .map(UniqueAddress::address)
+                            .collect(Collectors.toSet());
             return waitPolicy.shouldWait(
                     partition.isMajority(),
                     partitionWorkload.filter(workload -> workload.hasVmsOn(localSide)).isPresent(),
@@ -246,7 +253,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
                     hasDownedMember()
                             || nodesToDown(decision).stream()
                                     .flatMap(java.util.Set::stream)
-                                    .anyMatch(candidate -> !partition.isReachedByMajoritySide(candidate));
+                                    .anyMatch(candidate ->
+                                            !partition.isReachedByMajoritySide(candidate));
             return partition.shouldKeep(node, isDowningOtherNode);
         }
 

@@ -19,12 +19,14 @@ public final class ReconnectingServers extends Setup {
 
     /**
      * The probe history of a server.
+     *
      * @param runId identifies the process that responded last
      * @param isUnresponsive whether the last probe got no response
      * @param reconnectedAt when that process first responded after an outage. A heartbeat clears
-     * this time. Further outages do not reset it, so the grace period is bounded
+     *     this time. Further outages do not reset it, so the grace period is bounded
      */
-    private record ProbeState(String runId, boolean isUnresponsive, Optional<Duration> reconnectedAt) {
+    private record ProbeState(
+            String runId, boolean isUnresponsive, Optional<Duration> reconnectedAt) {
         Optional<Duration> reconnectTimeAfterReply(Duration now) {
             return isUnresponsive && reconnectedAt.isEmpty() ? Optional.of(now) : reconnectedAt;
         }
@@ -34,6 +36,7 @@ public final class ReconnectingServers extends Setup {
 
     /**
      * Records the result of a liveness probe.
+     *
      * @param runId identifies the responding process, if any
      * @param now the time on a monotonic clock
      */
@@ -47,7 +50,9 @@ public final class ReconnectingServers extends Setup {
             byAddress.put(address, new ProbeState(runId.get(), false, reconnectedAt));
         } else if (result == ConnectResult.SILENT) {
             byAddress.computeIfPresent(
-                    address, (_, previous) -> new ProbeState(previous.runId(), true, previous.reconnectedAt()));
+                    address,
+                    (_, previous) ->
+                            new ProbeState(previous.runId(), true, previous.reconnectedAt()));
         } else {
             byAddress.remove(address);
         }
@@ -56,13 +61,17 @@ public final class ReconnectingServers extends Setup {
     /** Ends a server's grace period because its heartbeats are reaching this node. */
     public synchronized void onHeartbeat(String address) {
         byAddress.computeIfPresent(
-                address, (_, previous) -> new ProbeState(previous.runId(), previous.isUnresponsive(), Optional.empty()));
+                address,
+                (_, previous) ->
+                        new ProbeState(
+                                previous.runId(), previous.isUnresponsive(), Optional.empty()));
     }
 
     synchronized boolean contains(String address, Duration now) {
         return Optional.ofNullable(byAddress.get(address))
                 .flatMap(ProbeState::reconnectedAt)
-                .filter(reconnectedAt -> now.minus(reconnectedAt).compareTo(HEARTBEAT_GRACE_PERIOD) <= 0)
+                .filter(reconnectedAt ->
+                        now.minus(reconnectedAt).compareTo(HEARTBEAT_GRACE_PERIOD) <= 0)
                 .isPresent();
     }
 }

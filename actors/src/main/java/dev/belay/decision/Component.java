@@ -1,10 +1,12 @@
 package dev.belay.decision;
 
 import dev.belay.model.WireName;
+
 /**
  * A server component that can fail independently, and its last observed health.
+ *
  * @param name identifies the component within its kind: the bridge name for an uplink, or a
- * directory for a disk
+ *     directory for a disk
  * @param reason describes the problem; empty if the component is healthy
  */
 public record Component(Kind kind, String name, Health health, @WireName("why") String reason) {

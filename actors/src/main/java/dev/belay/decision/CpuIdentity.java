@@ -1,8 +1,8 @@
 package dev.belay.decision;
 
+import dev.belay.model.ServerName;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.CpuLevel;
-import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 /**
  * The virtual CPU that QEMU provides on one server. It is stored as text in {@link QemuInfo#cpu},
  * whose format cannot change. Releases up to 0.2.0 report only the model.
+ *
  * @param vendor empty if only the model is known
  * @param missingFeatures the features that the model includes but the server lacks
  * @param tscKhz the rate of the time stamp counter (TSC); 0 under emulation
@@ -49,13 +50,29 @@ public record CpuIdentity(
     }
 
     public CpuIdentity withCapabilities(List<String> supportedFlags, boolean canScaleTsc) {
-        return new CpuIdentity(model, vendor, missingFeatures, tscKhz, level, hostFeatureHash, supportedFlags, canScaleTsc);
+        return new CpuIdentity(
+                model,
+                vendor,
+                missingFeatures,
+                tscKhz,
+                level,
+                hostFeatureHash,
+                supportedFlags,
+                canScaleTsc);
     }
 
     /** Returns this CPU as it appears to a guest that migrates here from {@code source}. */
     public CpuIdentity afterMigrationFrom(CpuIdentity source) {
         return scalesTsc
-                ? new CpuIdentity(model, vendor, missingFeatures, source.tscKhz, level, hostFeatureHash, flags, true)
+                ? new CpuIdentity(
+                        model,
+                        vendor,
+                        missingFeatures,
+                        source.tscKhz,
+                        level,
+                        hostFeatureHash,
+                        flags,
+                        true)
                 : this;
     }
 
@@ -75,6 +92,7 @@ public record CpuIdentity(
      * Returns the highest CPU level that all servers support, for use in a new VM. The result is
      * empty if any server supports no level. It is also empty if any server has a configured CPU
      * model, because that setting takes precedence.
+     *
      * @param servers an element is empty if that server has not reported yet
      */
     public static Optional<CpuLevel> commonLevel(List<Optional<QemuInfo>> servers) {
@@ -113,7 +131,9 @@ public record CpuIdentity(
                 : model
                         + "; vendor "
                         + vendor
-                        + (missingFeatures.isEmpty() ? "" : "; missing " + String.join(" ", missingFeatures))
+                        + (missingFeatures.isEmpty()
+                                ? ""
+                                : "; missing " + String.join(" ", missingFeatures))
                         + (tscKhz == 0 ? "" : "; TSC " + tscKhz + " kHz")
                         + level.map(cpuLevel -> "; level " + cpuLevel.text()).orElse("")
                         + (hostFeatureHash.isEmpty() ? "" : "; host " + hostFeatureHash)
@@ -130,7 +150,8 @@ public record CpuIdentity(
         if (CpuLevel.fromName(cpu).filter(this::isBelowLevel).isPresent()) {
             return Optional.of("does not support the VM's CPU level " + cpu);
         }
-        if (List.of("host", "max").contains(cpu) && !hostFeatureHash.equals(other.hostFeatureHash)) {
+        if (List.of("host", "max").contains(cpu)
+                && !hostFeatureHash.equals(other.hostFeatureHash)) {
             return Optional.of(
                     "has other CPU features than %s, and cpu: %s requires identical CPUs (use cpu: auto)"
                             .formatted(otherServer, cpu));
@@ -141,7 +162,8 @@ public record CpuIdentity(
     }
 
     private boolean isBelowLevel(CpuLevel needed) {
-        return !hostFeatureHash.isEmpty() && level.filter(supported -> supported.compareTo(needed) >= 0).isEmpty();
+        return !hostFeatureHash.isEmpty()
+                && level.filter(supported -> supported.compareTo(needed) >= 0).isEmpty();
     }
 
     /**
@@ -164,7 +186,8 @@ public record CpuIdentity(
             var differingFeatures =
                     Stream.concat(missingFeatures.stream(), other.missingFeatures.stream())
                             .filter(feature ->
-                                    missingFeatures.contains(feature) != other.missingFeatures.contains(feature))
+                                    missingFeatures.contains(feature)
+                                            != other.missingFeatures.contains(feature))
                             .collect(Collectors.joining(", "));
             return Optional.of(
                     "differs from %s in the CPU features %s, and the features must match (set belay.qemu.cpu to a model that both servers support)"

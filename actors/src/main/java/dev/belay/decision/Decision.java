@@ -4,6 +4,7 @@ import java.util.List;
 
 /**
  * The result of passing an input to a state machine.
+ *
  * @param <E> the type of the events to store
  * @param <A> the type of the side effects to run
  */

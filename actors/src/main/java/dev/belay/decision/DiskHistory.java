@@ -1,9 +1,9 @@
 package dev.belay.decision;
 
-import dev.belay.model.WireName;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,15 +13,16 @@ import java.util.Optional;
  * Records which mirrored disk files belong to a VM and whether they must already exist. VM names
  * can be reused, so files are attributed to a VM by the {@link Epoch} in which they were created.
  * Epochs keep increasing across VMs with the same name.
+ *
  * @param predecessorEpoch the latest epoch of an earlier VM with this name. Files from that epoch
- * or before belong to this VM only if it inherited them
+ *     or before belong to this VM only if it inherited them
  * @param hasRun whether the guest has definitely run, in which case a missing disk means data loss
  * @param inheritedEpochs the epochs of earlier VMs whose disks this VM inherited
  * @param newDiskNames recently added disks, which the guest may not have used yet. They are created
- * if they are missing
+ *     if they are missing
  * @param orphanedDisks unused disks that are stored under this VM's name, latest first
  * @param inheritance the disks to take over from a VM with another name. The transfer happens on
- * the server where this VM first runs
+ *     the server where this VM first runs
  */
 public record DiskHistory(
         @WireName("before") Epoch predecessorEpoch,
@@ -47,6 +48,7 @@ public record DiskHistory(
 
     /**
      * Disks to take over from a VM with another name.
+     *
      * @param vm the previous owner
      * @param epochs the previous owner's epochs; each server's copy was created in one of them
      */
@@ -72,28 +74,43 @@ public record DiskHistory(
     }
 
     public DiskHistory withRunRecorded() {
-        return new DiskHistory(predecessorEpoch, true, inheritedEpochs, List.of(), orphanedDisks, Optional.empty());
+        return new DiskHistory(
+                predecessorEpoch,
+                true,
+                inheritedEpochs,
+                List.of(),
+                orphanedDisks,
+                Optional.empty());
     }
 
     public DiskHistory withDisks(List<String> newNames, List<OrphanedDisks> orphaned) {
-        return new DiskHistory(predecessorEpoch, hasRun, inheritedEpochs, newNames, orphaned, inheritance);
+        return new DiskHistory(
+                predecessorEpoch, hasRun, inheritedEpochs, newNames, orphaned, inheritance);
     }
 
     /** Takes over disks that an earlier VM with the same name left behind. */
     public DiskHistory inheriting(OrphanedDisks disks) {
-        var stillOrphaned = orphanedDisks.stream().filter(orphaned -> !orphaned.equals(disks)).toList();
-        return new DiskHistory(predecessorEpoch, true, disks.epochs(), newDiskNames, stillOrphaned, inheritance);
+        var stillOrphaned =
+                orphanedDisks.stream().filter(orphaned -> !orphaned.equals(disks)).toList();
+        return new DiskHistory(
+                predecessorEpoch, true, disks.epochs(), newDiskNames, stillOrphaned, inheritance);
     }
 
     /** Takes over disks that a VM with another name left behind. */
     public DiskHistory inheritingFrom(VmName vm, OrphanedDisks disks) {
         return new DiskHistory(
-                predecessorEpoch, true, inheritedEpochs, newDiskNames, orphanedDisks, Optional.of(new Inheritance(vm, disks.epochs())));
+                predecessorEpoch,
+                true,
+                inheritedEpochs,
+                newDiskNames,
+                orphanedDisks,
+                Optional.of(new Inheritance(vm, disks.epochs())));
     }
 
     /** Returns whether a disk copy that was created in the given epoch belongs to this VM. */
     public boolean owns(Epoch creationEpoch) {
-        return creationEpoch.isAfter(predecessorEpoch) || inheritedEpochs.stream().anyMatch(range -> range.contains(creationEpoch));
+        return creationEpoch.isAfter(predecessorEpoch)
+                || inheritedEpochs.stream().anyMatch(range -> range.contains(creationEpoch));
     }
 
     /** Returns all epochs that belong to this VM, including inherited epochs. */
@@ -122,6 +139,14 @@ public record DiskHistory(
 
     /** Omits the orphaned disks, which need not be sent to a server. */
     public DiskHistory withoutOrphanedDisks() {
-        return orphanedDisks.isEmpty() ? this : new DiskHistory(predecessorEpoch, hasRun, inheritedEpochs, newDiskNames, List.of(), inheritance);
+        return orphanedDisks.isEmpty()
+                ? this
+                : new DiskHistory(
+                        predecessorEpoch,
+                        hasRun,
+                        inheritedEpochs,
+                        newDiskNames,
+                        List.of(),
+                        inheritance);
     }
 }

@@ -1,12 +1,13 @@
 package dev.belay.decision;
 
-import dev.belay.model.WireName;
 import dev.belay.model.RunRight;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Locale;
 
 /**
  * A long-running job that reads the disks of a running VM.
+ *
  * @param replica identifies the server and VM process whose disk copy the job reads
  * @param since the start time. It keeps a late report about an earlier job from matching this job
  */

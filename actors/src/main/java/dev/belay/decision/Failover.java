@@ -1,7 +1,7 @@
 package dev.belay.decision;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -11,11 +11,12 @@ import java.util.Optional;
 
 /**
  * The report of a failover. Steps are added as the failover progresses.
+ *
  * @param number the sequence number among the VM's failovers, starting at 1, or {@link #PLANNED}
- * for a planned migration. Older releases numbered planned migrations too
+ *     for a planned migration. Older releases numbered planned migrations too
  * @param to the server that took over; empty until the takeover
  * @param endedAt when the VM was running again; empty until then, or if the VM was no longer meant
- * to run
+ *     to run
  */
 public record Failover(
         int number,
@@ -29,10 +30,15 @@ public record Failover(
 
     /**
      * An entry in the failover's timeline.
+     *
      * @param node the node that observed, decided or performed the step
      * @param tookMs the duration as measured on that node, or -1 if the step has no duration
      */
-    public record Step(Instant at, @WireName("where") String node, @WireName("what") String description, long tookMs) {}
+    public record Step(
+            Instant at,
+            @WireName("where") String node,
+            @WireName("what") String description,
+            long tookMs) {}
 
     public Failover {
         steps = List.copyOf(steps);

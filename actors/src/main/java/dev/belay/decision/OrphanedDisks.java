@@ -1,9 +1,9 @@
 package dev.belay.decision;
 
-import dev.belay.model.WireName;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.DiskSpec;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
@@ -13,13 +13,17 @@ import java.util.TreeSet;
 
 /**
  * Mirrored disks that are no longer used by any VM. Their files remain on the servers.
+ *
  * @param upToDateServers the servers whose copies are up to date
  * @param epochs the epochs (run numbers) of the VM that owned the disks, latest last
  * @param detached true if the disks were detached from a VM; false if the VM was deleted or
- * reverted
+ *     reverted
  */
 public record OrphanedDisks(
-        List<DiskSpec> disks, @WireName("newest") Set<ServerName> upToDateServers, @WireName("of") List<DiskHistory.EpochRange> epochs, @WireName("taken") boolean detached) {
+        List<DiskSpec> disks,
+        @WireName("newest") Set<ServerName> upToDateServers,
+        @WireName("of") List<DiskHistory.EpochRange> epochs,
+        @WireName("taken") boolean detached) {
     public OrphanedDisks {
         disks = List.copyOf(disks);
         var sorted = new TreeSet<>(Comparator.comparing(ServerName::value));

@@ -5,12 +5,13 @@ import java.util.Optional;
 
 /**
  * The QEMU installation that Belay detected on a server.
+ *
  * @param version the version that QEMU reports, such as {@code 11.1.3}
  * @param machine the versioned machine type for VMs that start on this server
  * @param accelerator QEMU's accelerator, such as {@code kvm}
  * @param cpu the text form of a {@link CpuIdentity}
  * @param lockstepProblem why this QEMU must not be used for lockstep (running one VM on two
- * servers); empty if lockstep was verified to work
+ *     servers); empty if lockstep was verified to work
  */
 public record QemuInfo(
         String version,

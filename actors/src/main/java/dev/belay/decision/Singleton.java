@@ -7,6 +7,7 @@ import java.util.function.Function;
 /**
  * Defines an event-sourced entity that exists once per cluster and has no side effects, such as the
  * list of images. This is not a Pekko Cluster Singleton.
+ *
  * @param region the entity's sharding region. Like {@code id}, it must not change once released
  * @param id the entity's name, and the second part of its persistence ID
  * @param summary formats a state for logging

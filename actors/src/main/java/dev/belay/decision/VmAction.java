@@ -1,15 +1,15 @@
 package dev.belay.decision;
 
-import dev.belay.model.WireName;
-import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -43,17 +43,24 @@ public sealed interface VmAction {
     /** A status query. The server inspects the replica before it replies. */
     sealed interface ReplicaQuery extends ReplicaCommand {}
 
-    record StartReplica(@WireName("right") RunRight runRight, VmSpec spec, @WireName("past") DiskHistory diskHistory) implements ReplicaCommand {}
+    record StartReplica(
+            @WireName("right") RunRight runRight,
+            VmSpec spec,
+            @WireName("past") DiskHistory diskHistory)
+            implements ReplicaCommand {}
 
     /** Terminates this replica and all older replicas of the VM. */
-    record StopReplica(@WireName("right") RunRight runRight, boolean kill) implements ReplicaCommand {}
+    record StopReplica(@WireName("right") RunRight runRight, boolean kill)
+            implements ReplicaCommand {}
 
     /**
      * Asks whether the replica is still running.
+     *
      * @param level the VM's current protection level, which may have changed since the replica
-     * started
+     *     started
      */
-    record CheckRunning(@WireName("right") RunRight runRight, ProtectionLevel level) implements ReplicaQuery {}
+    record CheckRunning(@WireName("right") RunRight runRight, ProtectionLevel level)
+            implements ReplicaQuery {}
 
     /**
      * Asks whether the guest still has a problem. The reply is {@link VmInput.GuestHealthReported}.
@@ -76,14 +83,20 @@ public sealed interface VmAction {
      * committed to the journal. From then on, the peer can vouch for the replica, that is, keep it
      * running even if its server's lease expires (safety.md 14).
      */
-    record CheckRunningInLockstep(@WireName("right") RunRight runRight, @WireName("partner") RunRight peer) implements ReplicaQuery {}
+    record CheckRunningInLockstep(
+            @WireName("right") RunRight runRight, @WireName("partner") RunRight peer)
+            implements ReplicaQuery {}
 
     /**
      * Starts the secondary, which then waits for the primary. The reply is {@link
      * VmInput.SecondaryReady}.
      */
     record PrepareSecondary(
-            RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec spec, @WireName("past") DiskHistory diskHistory)
+            RunRight secondary,
+            RunRight primary,
+            PairPurpose purpose,
+            VmSpec spec,
+            @WireName("past") DiskHistory diskHistory)
             implements ReplicaCommand {
         @Override
         public RunRight runRight() {
@@ -106,7 +119,8 @@ public sealed interface VmAction {
      * Instructs the primary to sync to the secondary. The reply is {@link VmInput.SyncCompleted} or
      * {@link VmInput.SyncFailed}.
      */
-    record StartSync(RunRight primary, RunRight secondary, @WireName("at") PairAddress address) implements ReplicaCommand {
+    record StartSync(RunRight primary, RunRight secondary, @WireName("at") PairAddress address)
+            implements ReplicaCommand {
         @Override
         public RunRight runRight() {
             return primary;
@@ -128,7 +142,8 @@ public sealed interface VmAction {
      * Instructs the primary to continue on its mirror's disks, because its local disks are
      * outdated.
      */
-    record BorrowDisks(RunRight primary, @WireName("holder") RunRight mirror) implements ReplicaCommand {
+    record BorrowDisks(RunRight primary, @WireName("holder") RunRight mirror)
+            implements ReplicaCommand {
         @Override
         public RunRight runRight() {
             return primary;
@@ -139,7 +154,8 @@ public sealed interface VmAction {
      * Inserts these ISOs into the guest's CD drives. The guest must be running on a single server.
      * There is no reply.
      */
-    record SetIsos(@WireName("right") RunRight runRight, List<CdromSpec> drives) implements ReplicaCommand {
+    record SetIsos(@WireName("right") RunRight runRight, List<CdromSpec> drives)
+            implements ReplicaCommand {
         public SetIsos {
             drives = List.copyOf(drives);
         }
@@ -148,9 +164,12 @@ public sealed interface VmAction {
     /**
      * Instructs the primary to take a checkpoint before a planned switchover, so that the secondary
      * has the latest state. The reply is {@link VmInput.HandOver}, even if the checkpoint fails.
+     *
      * @param userRequested see {@link VmInput.HandOver}
      */
-    record ForceCheckpoint(RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested) implements ReplicaCommand {
+    record ForceCheckpoint(
+            RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested)
+            implements ReplicaCommand {
         @Override
         public RunRight runRight() {
             return primary;
@@ -161,7 +180,8 @@ public sealed interface VmAction {
      * Enlarges the replica's disks, which must not have a second copy at that time. The reply is
      * {@link VmInput.DisksGrown}.
      */
-    record GrowDisks(@WireName("right") RunRight runRight, List<DiskSpec> disks) implements ReplicaCommand {
+    record GrowDisks(@WireName("right") RunRight runRight, List<DiskSpec> disks)
+            implements ReplicaCommand {
         public GrowDisks {
             disks = List.copyOf(disks);
         }
@@ -170,7 +190,8 @@ public sealed interface VmAction {
     /**
      * Schedules {@link VmInput.HandOver}, in case the primary's server does not send it in time.
      */
-    record ScheduleHandOver(Duration timeout, RunRight primary, RunRight secondary, boolean userRequested)
+    record ScheduleHandOver(
+            Duration timeout, RunRight primary, RunRight secondary, boolean userRequested)
             implements VmAction {}
 
     /** Schedules {@link VmInput.BackOffElapsed}. */

@@ -1,14 +1,14 @@
 package dev.belay.decision;
 
-import dev.belay.model.WireName;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -27,17 +27,23 @@ public sealed interface VmInput {
 
     /**
      * Creates a VM.
+     *
      * @param start whether to start the VM immediately
      */
     record Create(VmSpec spec, boolean start) implements Request {}
 
     /**
      * Creates a VM that inherits the mirrored disks of an earlier VM.
+     *
      * @param ownerEpoch the earlier VM's latest epoch; may be empty if only one VM left disks
-     * behind
+     *     behind
      * @param available the disks to choose from, which may be stored under another VM name
      */
-    record CreateWithDisks(VmSpec spec, boolean start, @WireName("of") Optional<Epoch> ownerEpoch, @WireName("left") AvailableDisks available)
+    record CreateWithDisks(
+            VmSpec spec,
+            boolean start,
+            @WireName("of") Optional<Epoch> ownerEpoch,
+            @WireName("left") AvailableDisks available)
             implements Request {}
 
     /** The remaining disks of deleted VMs that had the given name. */
@@ -49,10 +55,12 @@ public sealed interface VmInput {
 
     /**
      * Replaces the spec of an existing VM.
+     *
      * @param baseSpec the spec that {@code spec} was derived from, used to detect concurrent
-     * changes; empty to skip that check
+     *     changes; empty to skip that check
      */
-    @WireName("Change") record ChangeSpec(VmSpec spec, @WireName("from") Optional<VmSpec> baseSpec) implements Request {
+    @WireName("Change")
+    record ChangeSpec(VmSpec spec, @WireName("from") Optional<VmSpec> baseSpec) implements Request {
         public ChangeSpec(VmSpec spec) {
             this(spec, Optional.empty());
         }
@@ -60,6 +68,7 @@ public sealed interface VmInput {
 
     /**
      * Powers off the VM, and recreates its mirrored disks from the images in {@code spec}.
+     *
      * @param baseSpec the specification that {@code spec} was derived from
      */
     record Revert(VmSpec spec, @WireName("from") VmSpec baseSpec) implements Request {}
@@ -68,7 +77,8 @@ public sealed interface VmInput {
      * Restores the disks from before a {@link Revert}. The VM must be stopped, and {@code spec}
      * describes those disks.
      */
-    record UndoRevert(VmSpec spec, @WireName("from") VmSpec baseSpec, OrphanedDisks disks) implements Request {}
+    record UndoRevert(VmSpec spec, @WireName("from") VmSpec baseSpec, OrphanedDisks disks)
+            implements Request {}
 
     record Start() implements Request {}
 
@@ -77,20 +87,24 @@ public sealed interface VmInput {
 
     /**
      * Stops the VM.
+     *
      * @param kill whether to power off without a graceful guest shutdown
      */
     record Stop(boolean kill) implements Request {}
 
     /**
      * Deletes the VM.
+     *
      * @param force whether to kill and delete a running VM
      */
     record Delete(boolean force) implements Request {}
 
-    @WireName("Protect") record SetProtectionLevel(ProtectionLevel level) implements Request {}
+    @WireName("Protect")
+    record SetProtectionLevel(ProtectionLevel level) implements Request {}
 
     /** Migrates the VM to the given server, if that server can host it. */
-    @WireName("Move") record Migrate(ServerName to) implements Request {}
+    @WireName("Move")
+    record Migrate(ServerName to) implements Request {}
 
     /** Promotes the VM's secondary and terminates its primary. */
     record Switchover() implements Request {}
@@ -98,13 +112,16 @@ public sealed interface VmInput {
     /** The server has reserved memory for this epoch. */
     record Reserved(ServerName server, Incarnation incarnation, Epoch epoch) implements VmInput {}
 
-    record ReservationRefused(ServerName server, Epoch epoch, @WireName("why") String reason) implements VmInput {}
+    record ReservationRefused(ServerName server, Epoch epoch, @WireName("why") String reason)
+            implements VmInput {}
 
     /**
      * The guest's CPUs are running.
+     *
      * @param timings the steps of the start and their durations
      */
-    record ReplicaStarted(@WireName("right") RunRight runRight, String detail, List<Timing> timings) implements VmInput {
+    record ReplicaStarted(@WireName("right") RunRight runRight, String detail, List<Timing> timings)
+            implements VmInput {
         public ReplicaStarted {
             timings = List.copyOf(timings);
         }
@@ -112,23 +129,32 @@ public sealed interface VmInput {
 
     /**
      * The server could not start the replica, and none of its processes are running.
+     *
      * @param neverRan true if the guest's CPUs definitely never ran, so that its disks are
-     * unchanged
+     *     unchanged
      */
-    record ReplicaStartFailed(@WireName("right") RunRight runRight, @WireName("why") String reason, @WireName("elsewhere") boolean retryElsewhere, boolean neverRan)
+    record ReplicaStartFailed(
+            @WireName("right") RunRight runRight,
+            @WireName("why") String reason,
+            @WireName("elsewhere") boolean retryElsewhere,
+            boolean neverRan)
             implements VmInput {}
 
     /** The replica will never run again: it has terminated, or can no longer be started. */
-    record ReplicaGone(@WireName("right") RunRight runRight, Cause cause, String detail) implements VmInput {}
+    record ReplicaGone(@WireName("right") RunRight runRight, Cause cause, String detail)
+            implements VmInput {}
 
     /**
      * The server's disk is not responding, and the guest is waiting for it. This is reported for as
      * long as the stall lasts, and only if another server has a copy.
      */
-    @WireName("DiskSilent") record DiskStalled(@WireName("right") RunRight runRight, @WireName("why") String reason) implements VmInput {}
+    @WireName("DiskSilent")
+    record DiskStalled(@WireName("right") RunRight runRight, @WireName("why") String reason)
+            implements VmInput {}
 
     /** The replica's disks have at least these sizes. */
-    record DisksGrown(@WireName("right") RunRight runRight, List<DiskSpec> disks) implements VmInput {
+    record DisksGrown(@WireName("right") RunRight runRight, List<DiskSpec> disks)
+            implements VmInput {
         public DisksGrown {
             disks = List.copyOf(disks);
         }
@@ -141,36 +167,47 @@ public sealed interface VmInput {
      * The guest of a lockstep primary powered itself off. Its QEMU stays paused until it is
      * terminated.
      */
-    @WireName("GuestSwitchedOff") record LockstepGuestPoweredOff(@WireName("right") RunRight runRight) implements VmInput {}
+    @WireName("GuestSwitchedOff")
+    record LockstepGuestPoweredOff(@WireName("right") RunRight runRight) implements VmInput {}
 
     /**
      * The guest's health as observed from the host. It is only shown to users and triggers no
      * recovery.
+     *
      * @param problem a user-facing description; empty if the guest is healthy
      */
-    @WireName("TroubleSeen") record GuestHealthReported(@WireName("right") RunRight runRight, @WireName("what") Optional<String> problem) implements VmInput {}
+    @WireName("TroubleSeen")
+    record GuestHealthReported(
+            @WireName("right") RunRight runRight, @WireName("what") Optional<String> problem)
+            implements VmInput {}
 
     /** A disk failed; the replica is paused and the guest has not seen the error. */
-    record DiskFailed(@WireName("right") RunRight runRight, String disk, @WireName("why") String reason) implements VmInput {}
+    record DiskFailed(
+            @WireName("right") RunRight runRight, String disk, @WireName("why") String reason)
+            implements VmInput {}
 
     /** A notification about a VM that runs on two servers or is syncing to a second server. */
     sealed interface PairNotification extends VmInput {}
 
     /** The secondary is waiting for the primary to connect. */
-    record SecondaryReady(RunRight secondary, @WireName("at") PairAddress address) implements PairNotification {}
+    record SecondaryReady(RunRight secondary, @WireName("at") PairAddress address)
+            implements PairNotification {}
 
     /**
      * The sync has made progress.
+     *
      * @param percent the progress within this stage
      */
-    @WireName("RaiseAdvanced") record SyncAdvanced(RunRight primary, RunRight secondary, SyncStage stage, int percent)
+    @WireName("RaiseAdvanced")
+    record SyncAdvanced(RunRight primary, RunRight secondary, SyncStage stage, int percent)
             implements PairNotification {}
 
     /**
      * The primary reports that the sync is complete. From now on, it continues alone only when
      * instructed to, even if its node process restarts.
      */
-    @WireName("PairRaised") record SyncCompleted(RunRight primary, RunRight secondary, List<Timing> timings)
+    @WireName("PairRaised")
+    record SyncCompleted(RunRight primary, RunRight secondary, List<Timing> timings)
             implements PairNotification {
         public SyncCompleted {
             timings = List.copyOf(timings);
@@ -182,32 +219,42 @@ public sealed interface VmInput {
      * SyncCompleted}. Its server now treats its disk copies as complete, even if the node process
      * restarts.
      */
-    @WireName("LockstepSeen") record SyncConfirmed(RunRight primary, RunRight secondary) implements PairNotification {}
+    @WireName("LockstepSeen")
+    record SyncConfirmed(RunRight primary, RunRight secondary) implements PairNotification {}
 
     /**
      * The primary is a standalone replica again, and never reached lockstep with this secondary.
      */
-    @WireName("RaiseFailed") record SyncFailed(RunRight primary, RunRight secondary, @WireName("why") String reason) implements PairNotification {}
+    @WireName("RaiseFailed")
+    record SyncFailed(RunRight primary, RunRight secondary, @WireName("why") String reason)
+            implements PairNotification {}
 
     /**
      * A replica (the claimant) lost contact with its peer or failed to sync with it, and asks to
      * continue alone. Until the request is granted, the claimant stays paired, and its network
      * output may be blocked.
      */
-    @WireName("PartnerLost") record PeerLost(RunRight claimant, @WireName("partner") RunRight peer, @WireName("why") String reason) implements PairNotification {}
+    @WireName("PartnerLost")
+    record PeerLost(
+            RunRight claimant, @WireName("partner") RunRight peer, @WireName("why") String reason)
+            implements PairNotification {}
 
     /** A lockstep replica's QEMU process exists, but QEMU or its disk is not responding. */
-    record ReplicaHung(@WireName("right") RunRight runRight, @WireName("why") String reason) implements PairNotification {}
+    record ReplicaHung(@WireName("right") RunRight runRight, @WireName("why") String reason)
+            implements PairNotification {}
 
     /**
      * A planned switchover can proceed, because the final checkpoint has completed or timed out.
+     *
      * @param userRequested true if a user requested the switchover; false if the primary's server
-     * is being evacuated
+     *     is being evacuated
      */
-    record HandOver(RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested) implements PairNotification {}
+    record HandOver(RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested)
+            implements PairNotification {}
 
     /** The pair has split, and the winner now runs alone with its network output unblocked. */
-    record SoloDone(RunRight winner, RunRight loser, List<Timing> timings) implements PairNotification {
+    record SoloDone(RunRight winner, RunRight loser, List<Timing> timings)
+            implements PairNotification {
         public SoloDone {
             timings = List.copyOf(timings);
         }
@@ -241,24 +288,30 @@ public sealed interface VmInput {
      * The last vouch of a terminated lockstep peer has expired, according to this entity's clock. A
      * vouch permits the other replica to keep running for a while without a lease (safety.md 14).
      */
-    @WireName("Outlived") record PeerVouchExpired(RunRight peer) implements VmInput {}
+    @WireName("Outlived")
+    record PeerVouchExpired(RunRight peer) implements VmInput {}
 
     /** The replica with this epoch failed, and the delay before the restart has elapsed. */
-    @WireName("BackOffOver") record BackOffElapsed(Epoch epoch) implements VmInput {}
+    @WireName("BackOffOver")
+    record BackOffElapsed(Epoch epoch) implements VmInput {}
 
     /** The VM has waited long enough for higher-priority VMs to be placed first. */
-    @WireName("Insist") record PriorityWaitElapsed(Epoch epoch) implements VmInput {}
+    @WireName("Insist")
+    record PriorityWaitElapsed(Epoch epoch) implements VmInput {}
 
     /** The secondary with this epoch did not confirm the sync in time. */
-    @WireName("RaiseOverdue") record SyncTimedOut(Epoch secondary) implements VmInput {}
+    @WireName("RaiseOverdue")
+    record SyncTimedOut(Epoch secondary) implements VmInput {}
 
     /** Postpones planned changes to the VM until this disk job has finished. */
     record HoldDisks(DiskJob job) implements Request {}
 
-    @WireName("DiskJobOver") record DiskJobFinished(DiskJob job) implements VmInput {}
+    @WireName("DiskJobOver")
+    record DiskJobFinished(DiskJob job) implements VmInput {}
 
     /** The replica has run long enough for its failure count to be reset. */
-    @WireName("Settled") record Stabilized(Epoch epoch) implements VmInput {}
+    @WireName("Settled")
+    record Stabilized(Epoch epoch) implements VmInput {}
 
     /** Triggers a reevaluation, because the state of the servers may have changed. */
     record Tick() implements VmInput {}

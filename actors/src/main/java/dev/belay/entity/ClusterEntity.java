@@ -1,15 +1,15 @@
 package dev.belay.entity;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.cluster.ClusterAction;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterInput;
-import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.model.LeaseTerms;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -36,21 +36,31 @@ public final class ClusterEntity
 
     public static final String ID = "cluster";
 
-    public sealed interface Message permits Request, AuditedRequest, ProposeLeaseTerms, TimerFired, SingletonEntity.Request {}
+    public sealed interface Message
+            permits Request,
+                    AuditedRequest,
+                    ProposeLeaseTerms,
+                    TimerFired,
+                    SingletonEntity.Request {}
 
     /** An operator's request; the sender waits for the outcome. */
     public record Request(ClusterInput.Request input, ActorRef<Reply<ClusterState>> replyTo)
             implements Message {}
 
     /** A request together with the identity of the requester. */
-    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
+    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request)
+            implements Message {}
 
     /**
      * Proposes lease timing settings. A server's entity sends this message when the server requests
      * admission to the cluster.
+     *
      * @param replaceExisting whether the proposal should replace the cluster's existing lease terms
      */
-    public record ProposeLeaseTerms(LeaseTerms terms, @WireName("change") boolean replaceExisting, ActorRef<LeaseTermsAgreed> replyTo)
+    public record ProposeLeaseTerms(
+            LeaseTerms terms,
+            @WireName("change") boolean replaceExisting,
+            ActorRef<LeaseTermsAgreed> replyTo)
             implements Message {}
 
     /**
@@ -72,15 +82,20 @@ public final class ClusterEntity
 
     /**
      * Creates the entity's behavior.
+     *
      * @param remainingDisarmTime returns the time left on this node's countdown for the disarm
-     * period with the given number, or empty if unknown
+     *     period with the given number, or empty if unknown
      */
-    public static Behavior<Message> create(String id, LongFunction<Optional<Duration>> remainingDisarmTime) {
-        return supervised(entityContext -> new ClusterEntity(entityContext, id, remainingDisarmTime));
+    public static Behavior<Message> create(
+            String id, LongFunction<Optional<Duration>> remainingDisarmTime) {
+        return supervised(
+                entityContext -> new ClusterEntity(entityContext, id, remainingDisarmTime));
     }
 
     private ClusterEntity(
-            EntityContext<Message> entityContext, String id, LongFunction<Optional<Duration>> remainingDisarmTime) {
+            EntityContext<Message> entityContext,
+            String id,
+            LongFunction<Optional<Duration>> remainingDisarmTime) {
         super(entityContext, "cluster", id);
         this.remainingDisarmTime = remainingDisarmTime;
     }
@@ -117,13 +132,16 @@ public final class ClusterEntity
                             new ClusterInput.ProposeLeaseTerms(leaseTerms, replaceExisting),
                             reply -> {
                                 if (reply instanceof Reply.Done<ClusterState>(var newState)) {
-                                    newState.leaseTerms().map(LeaseTermsAgreed::new).ifPresent(replyTo::tell);
+                                    newState.leaseTerms()
+                                            .map(LeaseTermsAgreed::new)
+                                            .ifPresent(replyTo::tell);
                                 }
                             });
             case TimerFired(ClusterInput.DisarmExpired(var disarmNumber))
                     when state instanceof ClusterState.Disarmed disarmed
                             && disarmed.disarmCount() == disarmNumber
-                            && remainingDisarmTime.apply(disarmNumber)
+                            && remainingDisarmTime
+                                    .apply(disarmNumber)
                                     .filter(remaining -> remaining.compareTo(EXPIRY_TOLERANCE) > 0)
                                     .isPresent() -> {
                 // After the timer was set, this node received a countdown with more time left.
@@ -142,7 +160,9 @@ public final class ClusterEntity
             case ClusterAction.ScheduleRearm(var disarmNumber, var period) ->
                     scheduleOnce(
                             action,
-                            remainingDisarmTime.apply(disarmNumber).orElseGet(() -> remainingByWallClock(period)),
+                            remainingDisarmTime
+                                    .apply(disarmNumber)
+                                    .orElseGet(() -> remainingByWallClock(period)),
                             new TimerFired(new ClusterInput.DisarmExpired(disarmNumber)));
         }
     }
@@ -153,7 +173,10 @@ public final class ClusterEntity
      */
     private static Duration remainingByWallClock(DisarmPeriod period) {
         var remaining = period.remaining(Instant.now());
-        var minimum = period.duration().compareTo(COUNTDOWN_SYNC_TIME) < 0 ? period.duration() : COUNTDOWN_SYNC_TIME;
+        var minimum =
+                period.duration().compareTo(COUNTDOWN_SYNC_TIME) < 0
+                        ? period.duration()
+                        : COUNTDOWN_SYNC_TIME;
         return remaining.compareTo(minimum) > 0 ? remaining : minimum;
     }
 }

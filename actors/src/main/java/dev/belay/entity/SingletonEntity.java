@@ -1,10 +1,10 @@
 package dev.belay.entity;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.ClusterEntity.Message;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -20,9 +20,11 @@ import org.apache.pekko.persistence.typed.javadsl.Effect;
 public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, I, E, S, Void> {
     /**
      * A request whose outcome is sent to {@code replyTo}.
+     *
      * @param audit identifies the requester; empty for Belay's internal requests
      */
-    public record Request<I, S>(I input, @WireName("by") Optional<RequestAudited> audit, ActorRef<Reply<S>> replyTo)
+    public record Request<I, S>(
+            I input, @WireName("by") Optional<RequestAudited> audit, ActorRef<Reply<S>> replyTo)
             implements Message {}
 
     private final Singleton<I, E, S> singleton;
@@ -61,13 +63,15 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
     }
 
     @Override
-    @SuppressWarnings("unchecked") // Senders address this entity through its Singleton, which fixes I and S.
+    @SuppressWarnings(
+            "unchecked") // Senders address this entity through its Singleton, which fixes I and S.
     protected Effect<Object, S> onMessage(S state, Message message) {
         if (!(message instanceof Request<?, ?>)) {
             return Effect().unhandled();
         }
         var request = (Request<I, S>) message;
-        return onBehalfOf(request.audit(), () -> process(state, request.input(), request.replyTo()::tell));
+        return onBehalfOf(
+                request.audit(), () -> process(state, request.input(), request.replyTo()::tell));
     }
 
     @Override

@@ -33,6 +33,7 @@ import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
  * no rules of its own. Only the journal survives a crash, so pending actions are derived from the
  * recovered state and resent. If a write fails or is rejected, the entity restarts and replays its
  * events.
+ *
  * @param <M> the actor's message type
  * @param <I> the state machine's input type
  * @param <E> the event type
@@ -62,8 +63,8 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     protected static <M> Behavior<M> supervised(Function<EntityContext<M>, Behavior<M>> factory) {
         return Behaviors.<M>supervise(
                         Behaviors.setup(context ->
-                                Behaviors.withTimers(
-                                        timers -> factory.apply(new EntityContext<>(context, timers)))))
+                                Behaviors.withTimers(timers ->
+                                        factory.apply(new EntityContext<>(context, timers)))))
                 .onFailure(backoffStrategy());
     }
 
@@ -122,10 +123,12 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
 
     @Override
     public final EventHandler<S, Object> eventHandler() {
-        return (state, event) -> event instanceof RequestAudited ? state : apply(state, castEvent(event));
+        return (state, event) ->
+                event instanceof RequestAudited ? state : apply(state, castEvent(event));
     }
 
-    @SuppressWarnings("unchecked") // Apart from RequestAudited, the entity persists only events of type E.
+    @SuppressWarnings(
+            "unchecked") // Apart from RequestAudited, the entity persists only events of type E.
     private E castEvent(Object event) {
         return (E) event;
     }
@@ -154,8 +157,9 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     /**
      * Forces a replay if another instance of this entity has persisted newer events. Normally a
      * rejected write triggers the replay, but an idle entity never writes and would stay stale.
+     *
      * @param latestSequenceNr the highest sequence number that this node has read from the journal
-     * for this entity
+     *     for this entity
      */
     protected final void replayIfBehind(long latestSequenceNr) {
         long localSequenceNr = lastSequenceNumber(context);
@@ -173,6 +177,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     /**
      * Runs a request handler synchronously, and persists the audit record atomically with the
      * resulting events.
+     *
      * @param audit identifies the requester; empty for Belay's internal requests
      */
     protected final Effect<Object, S> onBehalfOf(
@@ -201,7 +206,10 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
                             () -> logAccepted(state, input, events));
             case Decision.Ignored<E, A>(var explanation) -> {
                 logIgnored(state, input, explanation);
-                yield Effect().none().thenRun((S unchangedState) -> replyHandler.accept(new Reply.Done<>(unchangedState)));
+                yield Effect()
+                        .none()
+                        .thenRun((S unchangedState) ->
+                                replyHandler.accept(new Reply.Done<>(unchangedState)));
             }
             case Decision.Rejected<E, A>(var reason, var message) -> {
                 logRejected(input, message);
@@ -233,20 +241,27 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
                     actions.addAll(newActions);
                     logTasks.add(() -> logAccepted(previousState, input, newEvents));
                 }
-                case Decision.Ignored<E, A>(var explanation) -> logIgnored(previousState, input, explanation);
+                case Decision.Ignored<E, A>(var explanation) ->
+                        logIgnored(previousState, input, explanation);
                 case Decision.Rejected<E, A>(_, var message) -> logRejected(input, message);
             }
         }
-        return persistAndDispatch(events, actions, startedAt, _ -> {}, () -> logTasks.forEach(Runnable::run));
+        return persistAndDispatch(
+                events, actions, startedAt, _ -> {}, () -> logTasks.forEach(Runnable::run));
     }
 
     /**
      * Persists the events and then dispatches the actions.
+     *
      * @param finalStep runs last once the events are persisted, even if a dispatch or callback
-     * throws
+     *     throws
      */
     private Effect<Object, S> persistAndDispatch(
-            List<E> events, List<A> actions, TimeMark startedAt, Consumer<S> onSuccess, Runnable finalStep) {
+            List<E> events,
+            List<A> actions,
+            TimeMark startedAt,
+            Consumer<S> onSuccess,
+            Runnable finalStep) {
         EffectFactories<Object, S> effects = Effect();
         var eventsToPersist = new ArrayList<Object>(events);
         if (!events.isEmpty()) {

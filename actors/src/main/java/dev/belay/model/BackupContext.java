@@ -5,13 +5,14 @@ import java.util.List;
 /**
  * What the cluster's event journal records about a VM and about the target directory of the VM's
  * next backup.
+ *
  * @param vmId distinguishes this VM from earlier VMs with the same name
  * @param images the source files of the VM's disks. If the VM was restored from a backup, they
- * identify that backup
+ *     identify that backup
  * @param recorded the names of the VM's recorded backups with the same target and series, oldest
- * first
+ *     first
  * @param previous the latest backup that each server wrote to the target, regardless of the VM,
- * oldest first
+ *     oldest first
  */
 public record BackupContext(
         String clusterId,

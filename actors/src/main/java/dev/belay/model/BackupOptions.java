@@ -4,9 +4,10 @@ import java.util.Optional;
 
 /**
  * The options of a backup request.
+ *
  * @param series the group that the backup belongs to; each series has its own retention limit
  * @param acceptMount whether to proceed even if the backup directory's file system has changed
- * since the previous backup
+ *     since the previous backup
  * @param full whether to take a full backup instead of an incremental backup
  * @param snapshot the snapshot's name, if the backup is a snapshot
  */

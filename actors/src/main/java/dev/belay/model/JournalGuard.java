@@ -34,7 +34,8 @@ public sealed interface JournalGuard {
      * {@link Trusts} guard is stored. Accepted only if the incarnation is the server's latest and
      * is not fenced.
      */
-    @WireName("Doubts") record Suspects(ServerName server, Incarnation incarnation) implements JournalGuard {}
+    @WireName("Doubts")
+    record Suspects(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
      * Allows a suspect incarnation to receive leases and run rights again. Accepted under the same

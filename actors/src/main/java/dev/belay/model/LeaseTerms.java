@@ -10,9 +10,10 @@ import java.time.Duration;
  * <p>The two replicas of a lockstep VM can keep running after their leases expire. Each replica
  * vouches for its peer: it confirms that lockstep is intact, which extends the time that the peer
  * may run.
+ *
  * @param renewal the interval between renewals
  * @param margin the additional wait before a lease counts as expired; it covers clock drift plus a
- * safety allowance
+ *     safety allowance
  */
 public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
     /**
@@ -23,7 +24,8 @@ public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
      */
     public static final Duration NODE_RESTART_GRACE = Duration.ofSeconds(20);
 
-    private static final Duration NODE_RESTART_GRACE_WITH_MARGIN = NODE_RESTART_GRACE.plusSeconds(1);
+    private static final Duration NODE_RESTART_GRACE_WITH_MARGIN =
+            NODE_RESTART_GRACE.plusSeconds(1);
 
     /** Returns how long to wait until every lease with these terms has expired. */
     public Duration expiryWait() {
@@ -33,10 +35,13 @@ public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
     /**
      * Returns the longest time that a lockstep replica can keep running after its peer has
      * terminated and thus stopped vouching for it.
+     *
      * @param leaseWait how long to wait until every lease has expired
      */
     public static Duration vouchExpiryWait(Duration leaseWait) {
-        return leaseWait.compareTo(NODE_RESTART_GRACE_WITH_MARGIN) > 0 ? leaseWait : NODE_RESTART_GRACE_WITH_MARGIN;
+        return leaseWait.compareTo(NODE_RESTART_GRACE_WITH_MARGIN) > 0
+                ? leaseWait
+                : NODE_RESTART_GRACE_WITH_MARGIN;
     }
 
     /** Formats the terms as they appear in the configuration file. */

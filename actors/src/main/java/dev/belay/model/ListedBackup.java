@@ -4,11 +4,12 @@ import java.util.Optional;
 
 /**
  * A backup or snapshot that a server found in a backup target.
+ *
  * @param directory the backup's absolute path
  * @param bytes the size of the backup's files, excluding those of its parent
  * @param parent the backup that this backup depends on; empty for a full backup
  * @param problem why the backup cannot be restored, if that is detectable without reading its
- * images
+ *     images
  */
 public record ListedBackup(
         @WireName("folder") String directory,

@@ -11,6 +11,8 @@ final class NameSanitizer {
 
     static String sanitize(String name) {
         var printable = name.replaceAll("[\\p{Cc}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}]", "?");
-        return printable.length() <= MAX_LENGTH ? printable : printable.substring(0, MAX_LENGTH) + "…";
+        return printable.length() <= MAX_LENGTH
+                ? printable
+                : printable.substring(0, MAX_LENGTH) + "…";
     }
 }

@@ -6,14 +6,15 @@ import java.util.Optional;
 /**
  * The endpoints at which a VM's second server (a lockstep secondary, a mirror or a migration
  * target) accepts connections from the server that runs the VM.
+ *
  * @param host the second server's address, which must be reachable from the VM's server
  * @param migrationPort the TCP port that receives the guest's memory, or 0 if only disks are
- * transferred
+ *     transferred
  * @param nbdPort the TCP port of the NBD server that receives the disks
  * @param nics the ports for each NIC, in the order of the VM spec
  * @param baseEpoch present if the second server still has complete disk copies from an earlier
- * pairing, and holds the epoch of that secondary or mirror. The copies contain all writes that it
- * acknowledged, and have not been modified since
+ *     pairing, and holds the epoch of that secondary or mirror. The copies contain all writes that
+ *     it acknowledged, and have not been modified since
  */
 public record PairAddress(
         PairPurpose purpose,
@@ -37,6 +38,7 @@ public record PairAddress(
 
     /**
      * Creates the address of a migration target.
+     *
      * @param nbdPort 0 if the VM has no disks to transfer
      */
     public static PairAddress forMigration(String host, int migrationPort, int nbdPort) {
@@ -54,6 +56,7 @@ public record PairAddress(
 
     /**
      * The secondary's TCP ports for one NIC.
+     *
      * @param mirror receives copies of the primary's incoming packets
      * @param compare provides the secondary's outgoing packets for comparison
      */

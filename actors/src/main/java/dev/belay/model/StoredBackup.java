@@ -4,6 +4,7 @@ import java.util.List;
 
 /**
  * A completed backup, as the journal records it.
+ *
  * @param server the server that wrote the backup
  * @param directory the backup's absolute path on that server
  * @param mountPoint the mount point of the file system that holds the backup

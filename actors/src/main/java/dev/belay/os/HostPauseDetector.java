@@ -35,7 +35,8 @@ public final class HostPauseDetector {
          */
         long minPausedNanosUntil(ClockSample later) {
             // Subtracts a second because the RTC truncates to whole seconds.
-            return (later.rtcSeconds - rtcSeconds - 1) * NANOS_PER_SECOND - (later.bootNanosAfter - bootNanosBefore);
+            return (later.rtcSeconds - rtcSeconds - 1) * NANOS_PER_SECOND
+                    - (later.bootNanosAfter - bootNanosBefore);
         }
     }
 
@@ -43,6 +44,7 @@ public final class HostPauseDetector {
 
     /**
      * Starts monitoring for the lifetime of the process, if this server is a VM.
+     *
      * @param onPause called on a dedicated thread after each pause
      */
     public static void start(Runnable onPause) {

@@ -31,6 +31,7 @@ final class KernelCall {
     interface Work<T> {
         /**
          * Performs native calls, propagating anything that a method handle throws.
+         *
          * @param callState must be passed as the first argument of each call
          */
         T call(Arena arena, MemorySegment callState) throws Throwable;
@@ -40,7 +41,8 @@ final class KernelCall {
      * Returns a handle for a C library function. The handle takes a call state segment as an extra
      * first argument. Pass that segment to {@link #errno} after the call.
      */
-    static MethodHandle downcall(String name, FunctionDescriptor signature, Linker.Option... options) {
+    static MethodHandle downcall(
+            String name, FunctionDescriptor signature, Linker.Option... options) {
         return LINKER.downcallHandle(
                 LINKER.defaultLookup().findOrThrow(name),
                 signature,

@@ -111,7 +111,8 @@ public final class KernelSocket implements AutoCloseable {
 
     /** Sets a socket option. The arguments are as for setsockopt(2). */
     public void setOption(int level, int name, ByteBuffer value) throws IOException {
-        KernelCall.run((arena, callState) -> setOption(callState, level, name, copyToNative(arena, value)));
+        KernelCall.run((arena, callState) ->
+                setOption(callState, level, name, copyToNative(arena, value)));
     }
 
     private long setOption(MemorySegment callState, int level, int name, MemorySegment value)
@@ -133,12 +134,20 @@ public final class KernelSocket implements AutoCloseable {
         KernelCall.run((arena, callState) -> {
             var nativeAddress = copyToNative(arena, address);
             return checkResult(
-                    "bind", callState, (int) BIND.invokeExact(callState, descriptor, nativeAddress, (int) nativeAddress.byteSize()));
+                    "bind",
+                    callState,
+                    (int)
+                            BIND.invokeExact(
+                                    callState,
+                                    descriptor,
+                                    nativeAddress,
+                                    (int) nativeAddress.byteSize()));
         });
     }
 
     /**
      * Attaches a filter so that the kernel cheaply drops unwanted packets.
+     *
      * @param program the BPF instructions, eight bytes each
      */
     public void attachFilter(long... program) throws IOException {
@@ -153,19 +162,24 @@ public final class KernelSocket implements AutoCloseable {
 
     /** Subscribes to a multicast group of the socket's netlink family. */
     public void joinNetlinkGroup(int group) throws IOException {
-        setOption(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, nativeOrderBuffer(Integer.BYTES).putInt(group).flip());
+        setOption(
+                SOL_NETLINK,
+                NETLINK_ADD_MEMBERSHIP,
+                nativeOrderBuffer(Integer.BYTES).putInt(group).flip());
     }
 
     /**
      * Sends a message.
+     *
      * @param flags as for send(2)
      * @param address the destination in the family's {@code sockaddr} format, or an empty buffer
-     * for the socket's default destination
+     *     for the socket's default destination
      */
     public void send(ByteBuffer message, int flags, ByteBuffer address) throws IOException {
         KernelCall.run((arena, callState) -> {
             var bytes = copyToNative(arena, message);
-            var nativeAddress = address.hasRemaining() ? copyToNative(arena, address) : MemorySegment.NULL;
+            var nativeAddress =
+                    address.hasRemaining() ? copyToNative(arena, address) : MemorySegment.NULL;
             return checkResult(
                     "send",
                     callState,
@@ -182,7 +196,8 @@ public final class KernelSocket implements AutoCloseable {
     }
 
     private static MemorySegment copyToNative(Arena arena, ByteBuffer source) {
-        return arena.allocate(source.remaining(), Long.BYTES).copyFrom(MemorySegment.ofBuffer(source));
+        return arena.allocate(source.remaining(), Long.BYTES)
+                .copyFrom(MemorySegment.ofBuffer(source));
     }
 
     /** Receives a message into a buffer with native byte order. */
@@ -199,12 +214,14 @@ public final class KernelSocket implements AutoCloseable {
         });
     }
 
-    private static long checkResult(String call, MemorySegment callState, long result) throws IOException {
+    private static long checkResult(String call, MemorySegment callState, long result)
+            throws IOException {
         if (result < 0 && KernelCall.errno(callState) == KernelCall.EAGAIN) {
             throw new ReceiveTimeoutException();
         }
         if (result < 0) {
-            throw new IOException(call + " system call failed: error " + KernelCall.errno(callState));
+            throw new IOException(
+                    call + " system call failed: error " + KernelCall.errno(callState));
         }
         return result;
     }

@@ -65,7 +65,9 @@ public final class NativeDigest extends MessageDigest {
         var arena = Arena.ofAuto();
         digestType =
                 (MemorySegment)
-                        call(library.getDigestByName(), arena.allocateFrom(algorithm.replace("-", "")));
+                        call(
+                                library.getDigestByName(),
+                                arena.allocateFrom(algorithm.replace("-", "")));
         context =
                 ((MemorySegment) call(library.newContext()))
                         .reinterpret(arena, pointer -> call(library.freeContext(), pointer));
@@ -121,7 +123,8 @@ public final class NativeDigest extends MessageDigest {
     protected void engineUpdate(byte[] input, int offset, int length) {
         for (int processed = 0; processed < length; processed += BUFFER_BYTES) {
             int chunkSize = Math.min(BUFFER_BYTES, length - processed);
-            MemorySegment.copy(input, offset + processed, buffer, ValueLayout.JAVA_BYTE, 0, chunkSize);
+            MemorySegment.copy(
+                    input, offset + processed, buffer, ValueLayout.JAVA_BYTE, 0, chunkSize);
             call(library.update(), context, buffer, (long) chunkSize);
         }
     }

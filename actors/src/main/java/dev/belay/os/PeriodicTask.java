@@ -24,6 +24,7 @@ public final class PeriodicTask implements AutoCloseable {
 
     /**
      * Creates a task that runs every second.
+     *
      * @param description a verb phrase that follows "cannot" in the failure message
      */
     public PeriodicTask(String threadName, String description, Work work) {
@@ -32,10 +33,15 @@ public final class PeriodicTask implements AutoCloseable {
 
     /**
      * Creates a task with a custom schedule.
+     *
      * @param interval supplies the time from the end of a run to the start of the next
      */
     public PeriodicTask(
-            String threadName, String description, Duration initialDelay, Supplier<Duration> interval, Work work) {
+            String threadName,
+            String description,
+            Duration initialDelay,
+            Supplier<Duration> interval,
+            Work work) {
         this.initialDelay = initialDelay;
         this.interval = interval;
         this.description = description;

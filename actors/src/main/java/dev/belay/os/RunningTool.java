@@ -23,12 +23,16 @@ public final class RunningTool {
     private final CompletableFuture<Boolean> messageReadResult;
     private final CompletableFuture<Boolean> outputReadResult;
 
-    RunningTool(Process process, String input, Optional<OutputReader> reader, OverflowPolicy overflow) {
+    RunningTool(
+            Process process, String input, Optional<OutputReader> reader, OverflowPolicy overflow) {
         this.process = process;
         messages = new ToolMessages(overflow);
         var stdout = process.getInputStream();
-        messageReadResult = readAsync(reader.isEmpty() ? stdout : process.getErrorStream(), messages::read);
-        outputReadResult = reader.map(outputReader -> readAsync(stdout, withDrain(outputReader))).orElse(messageReadResult);
+        messageReadResult =
+                readAsync(reader.isEmpty() ? stdout : process.getErrorStream(), messages::read);
+        outputReadResult =
+                reader.map(outputReader -> readAsync(stdout, withDrain(outputReader)))
+                        .orElse(messageReadResult);
         try (var stdin = process.getOutputStream()) {
             stdin.write(input.getBytes(StandardCharsets.UTF_8));
         } catch (IOException _) {
@@ -95,7 +99,8 @@ public final class RunningTool {
                 fraction = messages.progressFraction();
                 bytesAtLastUpdate = activity.bytesTransferred();
             }
-            listener.onProgress(new Tool.Status(fraction, activity.bytesTransferred() - bytesAtLastUpdate));
+            listener.onProgress(
+                    new Tool.Status(fraction, activity.bytesTransferred() - bytesAtLastUpdate));
             // A failing program may truncate its output, which makes the reader fail too. Report
             // the reader's error only if the program keeps running.
             if (outputReadResult.isCompletedExceptionally()

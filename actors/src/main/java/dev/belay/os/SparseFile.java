@@ -66,7 +66,8 @@ public final class SparseFile {
                 file,
                 O_WRONLY,
                 (descriptor, callState) -> {
-                    int result = (int) FALLOCATE.invokeExact(callState, descriptor, 0, offset, length);
+                    int result =
+                            (int) FALLOCATE.invokeExact(callState, descriptor, 0, offset, length);
                     if (result != 0 && KernelCall.errno(callState) != EOPNOTSUPP) {
                         throw ioError("preallocated", file, callState);
                     }
@@ -83,8 +84,13 @@ public final class SparseFile {
     }
 
     /** Returns the indexes of the chunks that contain data, running a callback after each seek. */
-    public static BitSet dataChunks(Path file, long chunkBytes, Runnable afterSeek) throws IOException {
-        return withOpenFile(file, 0, (descriptor, callState) -> scanChunks(file, descriptor, chunkBytes, callState, afterSeek));
+    public static BitSet dataChunks(Path file, long chunkBytes, Runnable afterSeek)
+            throws IOException {
+        return withOpenFile(
+                file,
+                0,
+                (descriptor, callState) ->
+                        scanChunks(file, descriptor, chunkBytes, callState, afterSeek));
     }
 
     public static boolean isOnZfs(Path file) {
@@ -102,7 +108,9 @@ public final class SparseFile {
             int descriptor =
                     (int)
                             OPEN.invokeExact(
-                                    callState, arena.allocateFrom(file.toString()), mode | O_CLOEXEC);
+                                    callState,
+                                    arena.allocateFrom(file.toString()),
+                                    mode | O_CLOEXEC);
             if (descriptor < 0) {
                 throw ioError("opened", file, callState);
             }
@@ -137,6 +145,7 @@ public final class SparseFile {
     }
 
     private static IOException ioError(String operation, Path file, MemorySegment callState) {
-        return new IOException(file + " cannot be " + operation + ": error " + KernelCall.errno(callState));
+        return new IOException(
+                file + " cannot be " + operation + ": error " + KernelCall.errno(callState));
     }
 }

@@ -47,6 +47,7 @@ public final class Tool {
 
     /**
      * The progress of a program.
+     *
      * @param fraction from 0 to 1, as last printed by {@code qemu-img -p}
      * @param bytesSinceUpdate the bytes read or written since that fraction was printed
      */
@@ -56,12 +57,15 @@ public final class Tool {
          * steps of one percent.
          */
         public long processedBytes(long totalBytes) {
-            return Math.min(totalBytes, (long) (fraction * totalBytes) + Math.min(bytesSinceUpdate, totalBytes / 100));
+            return Math.min(
+                    totalBytes,
+                    (long) (fraction * totalBytes) + Math.min(bytesSinceUpdate, totalBytes / 100));
         }
     }
 
     /**
      * The outcome of a program run.
+     *
      * @param output standard output and standard error combined
      */
     public record Result(int status, String output) {

@@ -9,8 +9,9 @@ import java.util.concurrent.CompletionStage;
 public interface BackupStore {
     /**
      * Lists the newest backups of a VM in the target directories.
+     *
      * @param vmIds the VM's IDs, separated by spaces. A VM has several IDs if it was deleted and
-     * recreated
+     *     recreated
      */
     CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets);
 

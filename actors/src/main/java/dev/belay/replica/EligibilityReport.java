@@ -5,10 +5,12 @@ import java.util.Map;
 
 /**
  * The result of checking whether a server can run a VM.
+ *
  * @param problems the conditions that prevent the VM from running, such as an unreadable image or a
- * missing bridge
+ *     missing bridge
  * @param warnings the conditions that harm the VM but still let it run, each with a remedy
  * @param formats the detected file formats, keyed by disk name. A disk is omitted if its spec
- * already states a format or if detection failed
+ *     already states a format or if detection failed
  */
-public record EligibilityReport(List<String> problems, List<String> warnings, Map<String, String> formats) {}
+public record EligibilityReport(
+        List<String> problems, List<String> warnings, Map<String, String> formats) {}

@@ -8,6 +8,7 @@ public final class HypervisorException extends RuntimeException {
 
     /**
      * Creates an exception.
+     *
      * @param retryableElsewhere whether the operation might succeed on another server
      */
     public HypervisorException(String message, boolean retryableElsewhere) {

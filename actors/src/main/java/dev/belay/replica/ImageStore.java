@@ -18,6 +18,7 @@ public interface ImageStore {
         /**
          * Blocks until the cluster has accepted or rejected the image, and fails if the outcome
          * remains unknown.
+         *
          * @return the reason for a rejection, or empty if the image was accepted
          */
         Optional<String> register(ClusterImage image);
@@ -31,8 +32,9 @@ public interface ImageStore {
 
     /**
      * Removes files that belong to none of the given images and have been unused for some time.
+     *
      * @param referencedImages supplies the images that VM specifications refer to; called only if
-     * needed
+     *     needed
      * @return the images that are missing or incomplete on this server
      */
     List<ClusterImage> reconcile(List<ClusterImage> images, Supplier<Set<String>> referencedImages)

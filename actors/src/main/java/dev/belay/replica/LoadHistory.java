@@ -27,6 +27,7 @@ public final class LoadHistory {
 
     /**
      * Cumulative counters of a server or VM.
+     *
      * @param generation a value that changes whenever the counters are reset
      * @param cpuSeconds busy time, divided by the number of CPUs
      */
@@ -41,6 +42,7 @@ public final class LoadHistory {
 
     /**
      * The counters of the server and all its VMs at one point in time.
+     *
      * @param nanos the time on a monotonic clock
      */
     public record Reading(
@@ -64,7 +66,10 @@ public final class LoadHistory {
 
         LoadSample currentPeriodAverage() {
             var lastSample = lastHour.getLast();
-            var samples = lastHour.stream().filter(sample -> periodIndex(sample) == periodIndex(lastSample)).toList();
+            var samples =
+                    lastHour.stream()
+                            .filter(sample -> periodIndex(sample) == periodIndex(lastSample))
+                            .toList();
             return new LoadSample(
                     periodIndex(lastSample) * COARSE_PERIOD_SECONDS,
                     samples.stream().mapToDouble(LoadSample::cpuPercent).average().orElse(0),
@@ -99,14 +104,22 @@ public final class LoadHistory {
     private Optional<Reading> lastReading = Optional.empty();
 
     public synchronized void add(Reading current) {
-        lastReading.filter(previous -> current.nanos() > previous.nanos())
+        lastReading
+                .filter(previous -> current.nanos() > previous.nanos())
                 .ifPresent(previous -> {
                     double elapsedSeconds = (current.nanos() - previous.nanos()) / 1e9;
-                    add(Optional.empty(), previous.server(), current.server(), elapsedSeconds, current);
+                    add(
+                            Optional.empty(),
+                            previous.server(),
+                            current.server(),
+                            elapsedSeconds,
+                            current);
                     current.vms()
                             .forEach((vm, counters) ->
                                     Optional.ofNullable(previous.vms().get(vm))
-                                            .filter(oldCounters -> oldCounters.generation() == counters.generation())
+                                            .filter(oldCounters ->
+                                                    oldCounters.generation()
+                                                            == counters.generation())
                                             .ifPresent(oldCounters ->
                                                     add(
                                                             Optional.of(vm),
@@ -116,28 +129,40 @@ public final class LoadHistory {
                                                             current)));
                 });
         lastReading = Optional.of(current);
-        seriesByVm.values()
+        seriesByVm
+                .values()
                 .removeIf(series ->
                         series.lastHour.getLast().at()
-                                < current.at().getEpochSecond() - PERIODS_PER_DAY * COARSE_PERIOD_SECONDS);
+                                < current.at().getEpochSecond()
+                                        - PERIODS_PER_DAY * COARSE_PERIOD_SECONDS);
     }
 
     private void add(
-            Optional<VmName> key, Counters oldCounters, Counters current, double elapsedSeconds, Reading reading) {
+            Optional<VmName> key,
+            Counters oldCounters,
+            Counters current,
+            double elapsedSeconds,
+            Reading reading) {
         // A counter can decrease when a device is removed.
         ToLongFunction<ToLongFunction<Counters>> rate =
                 counter ->
                         Math.max(
                                 0,
                                 Math.round(
-                                        (counter.applyAsLong(current) - counter.applyAsLong(oldCounters))
+                                        (counter.applyAsLong(current)
+                                                        - counter.applyAsLong(oldCounters))
                                                 / elapsedSeconds));
         double cpuPercent =
                 Math.clamp(
-                        Math.round(1000 * (current.cpuSeconds() - oldCounters.cpuSeconds()) / elapsedSeconds) / 10.0,
+                        Math.round(
+                                        1000
+                                                * (current.cpuSeconds() - oldCounters.cpuSeconds())
+                                                / elapsedSeconds)
+                                / 10.0,
                         0,
                         100);
-        seriesByVm.computeIfAbsent(key, _ -> new Series())
+        seriesByVm
+                .computeIfAbsent(key, _ -> new Series())
                 .add(
                         new LoadSample(
                                 reading.at().getEpochSecond(),
@@ -153,9 +178,10 @@ public final class LoadHistory {
 
     /**
      * Returns samples, oldest first.
+     *
      * @param vm the VM, or empty for the server itself
      * @param wholeDay true for five-minute averages over the last day, false for all samples of the
-     * last hour
+     *     last hour
      */
     public synchronized List<LoadSample> samples(Optional<VmName> vm, boolean wholeDay) {
         var series = seriesByVm.get(vm);
@@ -164,9 +190,12 @@ public final class LoadHistory {
         }
         long since =
                 lastReading.orElseThrow().at().getEpochSecond()
-                        - (wholeDay ? PERIODS_PER_DAY * COARSE_PERIOD_SECONDS : SAMPLES_PER_HOUR * SAMPLE_INTERVAL.toSeconds());
+                        - (wholeDay
+                                ? PERIODS_PER_DAY * COARSE_PERIOD_SECONDS
+                                : SAMPLES_PER_HOUR * SAMPLE_INTERVAL.toSeconds());
         return (wholeDay
-                        ? Stream.concat(series.lastDay.stream(), Stream.of(series.currentPeriodAverage()))
+                        ? Stream.concat(
+                                series.lastDay.stream(), Stream.of(series.currentPeriodAverage()))
                         : series.lastHour.stream())
                 .filter(sample -> sample.at() > since)
                 .toList();
@@ -178,13 +207,16 @@ public final class LoadHistory {
         seriesByVm.forEach((key, series) -> latest.put(key, series.lastHour.getLast()));
         latest.keySet()
                 .removeIf(key ->
-                        key.filter(vm -> !lastReading.orElseThrow().vms().containsKey(vm)).isPresent());
+                        key.filter(vm -> !lastReading.orElseThrow().vms().containsKey(vm))
+                                .isPresent());
         return latest;
     }
 
     public synchronized Optional<Concern> lowDiskSpaceConcern(ServerName server) {
-        return lastReading.filter(
-                        reading -> reading.diskFreeBytes() < reading.diskTotalBytes() / 100 * LOW_SPACE_PERCENT)
+        return lastReading
+                .filter(reading ->
+                        reading.diskFreeBytes()
+                                < reading.diskTotalBytes() / 100 * LOW_SPACE_PERCENT)
                 .map(reading ->
                         Concern.notice(
                                 "disk-space/" + server,

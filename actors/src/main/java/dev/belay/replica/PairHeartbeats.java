@@ -1,12 +1,12 @@
 package dev.belay.replica;
 
-import dev.belay.model.WireName;
-import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.SelfDowned;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.decision.replica.PeerSilenceDetector;
 import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -21,13 +21,14 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
  * Exchanges heartbeats within each pair. A pair consists of a VM's replica (process) on this server
- * and its peer on another server; a {@link RunRight} identifies each replica. If the peer's heartbeats
- * stop, the local replica blocks its network output and requests permission to continue alone. The
- * first such request that is committed to the journal wins. This actor never waits for disk I/O.
+ * and its peer on another server; a {@link RunRight} identifies each replica. If the peer's
+ * heartbeats stop, the local replica blocks its network output and requests permission to continue
+ * alone. The first such request that is committed to the journal wins. This actor never waits for
+ * disk I/O.
  *
- * <p>A replica normally runs only while its server has a lease from the quorum. Replicas that run in
- * lockstep also vouch for each other: each confirms that the pair is intact, which lets the peer keep
- * running without that lease.
+ * <p>A replica normally runs only while its server has a lease from the quorum. Replicas that run
+ * in lockstep also vouch for each other: each confirms that the pair is intact, which lets the peer
+ * keep running without that lease.
  *
  * <p>The secondary sends nothing until it receives the primary's first heartbeat:
  *
@@ -75,10 +76,11 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Starts exchanging heartbeats for a pair.
+     *
      * @param allowSlowStart whether the first heartbeat gets the longer initial timeout. It is true
-     * right after a sync. It is also true after a planned node restart, because the peer's node may
-     * be restarting too. It is false after an unplanned restart, because the replica may already
-     * have lost its peer
+     *     right after a sync. It is also true after a planned node restart, because the peer's node
+     *     may be restarting too. It is false after an unplanned restart, because the replica may
+     *     already have lost its peer
      */
     public record StartMonitoring(ActivePair members, boolean allowSlowStart) implements Message {}
 
@@ -88,12 +90,15 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Signals that the replica {@code from} is alive.
+     *
      * @param receiving whether the sender has received a heartbeat from {@code to}
      */
-    public record Heartbeat(RunRight from, RunRight to, @WireName("hears") boolean receiving) implements RemoteMessage {}
+    public record Heartbeat(RunRight from, RunRight to, @WireName("hears") boolean receiving)
+            implements RemoteMessage {}
 
     /** Runs the callback once, as soon as each replica has received a heartbeat from its peer. */
-    public record RunWhenConnected(RunRight local, RunRight peer, Runnable onConnected) implements Message {}
+    public record RunWhenConnected(RunRight local, RunRight peer, Runnable onConnected)
+            implements Message {}
 
     /**
      * Announces that the sender's node process is restarting while its replica keeps running. The
@@ -103,13 +108,16 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Asks the replica {@code to} to vouch for the replica {@code from}.
+     *
      * @param requestedAtNanos the send time on the sender's clock. If the request is granted, the
-     * sender's replica may run for one lease duration after this time
+     *     sender's replica may run for one lease duration after this time
      */
-    public record VouchRequest(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos) implements RemoteMessage {}
+    public record VouchRequest(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos)
+            implements RemoteMessage {}
 
     /** The positive reply to {@link VouchRequest}: {@code from} vouches for {@code to}. */
-    public record VouchGranted(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos) implements RemoteMessage {}
+    public record VouchGranted(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos)
+            implements RemoteMessage {}
 
     record PrepareForRestart() implements Message {}
 
@@ -119,9 +127,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * The heartbeat state of a pair.
+     *
      * @param allowSlowStart see {@link StartMonitoring}
      * @param receiving whether a heartbeat has arrived from the peer; until then, the peer may not
-     * be connected or in lockstep yet
+     *     be connected or in lockstep yet
      * @param peerReceiving whether the peer has acknowledged a local heartbeat
      * @param peerRestarting whether the peer was sending heartbeats and then announced a restart
      * @param onConnected runs once heartbeats flow in both directions
@@ -135,7 +144,14 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
             boolean peerRestarting,
             Runnable onConnected) {
         static MonitoredPair of(ActivePair members, boolean allowSlowStart) {
-            return new MonitoredPair(members, allowSlowStart, PeerSilenceDetector.startingAt(now()), false, false, false, NO_OP);
+            return new MonitoredPair(
+                    members,
+                    allowSlowStart,
+                    PeerSilenceDetector.startingAt(now()),
+                    false,
+                    false,
+                    false,
+                    NO_OP);
         }
 
         /**
@@ -147,7 +163,9 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
             if (allowSlowStart && !receiving) {
                 return timeout.multipliedBy(INITIAL_TIMEOUT_FACTOR);
             }
-            return members.isPrimary() ? timeout : timeout.plus(timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
+            return members.isPrimary()
+                    ? timeout
+                    : timeout.plus(timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
         }
 
         boolean hasPeer(RunRight peer) {
@@ -175,15 +193,35 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
         MonitoredPair withPeerRestarting() {
             return new MonitoredPair(
-                    members, true, PeerSilenceDetector.startingAt(now()), false, peerReceiving, peerRestarting || receiving, onConnected);
+                    members,
+                    true,
+                    PeerSilenceDetector.startingAt(now()),
+                    false,
+                    peerReceiving,
+                    peerRestarting || receiving,
+                    onConnected);
         }
 
         MonitoredPair with(PeerSilenceDetector replacement) {
-            return new MonitoredPair(members, allowSlowStart, replacement, receiving, peerReceiving, peerRestarting, onConnected);
+            return new MonitoredPair(
+                    members,
+                    allowSlowStart,
+                    replacement,
+                    receiving,
+                    peerReceiving,
+                    peerRestarting,
+                    onConnected);
         }
 
         MonitoredPair with(Runnable replacement) {
-            return new MonitoredPair(members, allowSlowStart, detector, receiving, peerReceiving, peerRestarting, replacement);
+            return new MonitoredPair(
+                    members,
+                    allowSlowStart,
+                    detector,
+                    receiving,
+                    peerReceiving,
+                    peerRestarting,
+                    replacement);
         }
     }
 
@@ -199,9 +237,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Creates the actor's behavior.
+     *
      * @param timeout how long a peer may be silent before it is reported as lost
      * @param sendToServer sends a message to this actor on another server, without delivery
-     * guarantee
+     *     guarantee
      */
     public static Behavior<Message> create(
             Duration timeout,
@@ -211,8 +250,15 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
             Consumer<ReplicaEvent> peerLostListener) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> {
-                    timers.startTimerAtFixedRate(new Tick(), timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
-                    return new PairHeartbeats(context, timeout, leaseRenewer, pairOperations, sendToServer, peerLostListener);
+                    timers.startTimerAtFixedRate(
+                            new Tick(), timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
+                    return new PairHeartbeats(
+                            context,
+                            timeout,
+                            leaseRenewer,
+                            pairOperations,
+                            sendToServer,
+                            peerLostListener);
                 }));
     }
 
@@ -231,7 +277,9 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         this.sendToServer = sendToServer;
         this.peerLostListener = peerLostListener;
         var adapter = context.messageAdapter(SelfDowned.class, _ -> new PrepareForRestart());
-        context.getSystem().eventStream().tell(new EventStream.Subscribe<>(SelfDowned.class, adapter));
+        context.getSystem()
+                .eventStream()
+                .tell(new EventStream.Subscribe<>(SelfDowned.class, adapter));
     }
 
     @Override
@@ -241,32 +289,43 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case StartMonitoring(var members, var allowSlowStart) -> startMonitoring(members, allowSlowStart);
+            case StartMonitoring(var members, var allowSlowStart) ->
+                    startMonitoring(members, allowSlowStart);
             case StopMonitoring(var local) -> pairs.remove(local);
             case StopMonitoringAll() -> pairs.clear();
             case Heartbeat(var from, var to, var receiving) ->
                     pairs.computeIfPresent(
-                            to, (_, pair) -> pair.hasPeer(from) ? onHeartbeat(pair, receiving) : pair);
+                            to,
+                            (_, pair) -> pair.hasPeer(from) ? onHeartbeat(pair, receiving) : pair);
             case RunWhenConnected(var local, var peer, var onConnected) ->
                     pairs.computeIfPresent(
-                            local, (_, pair) -> pair.hasPeer(peer) ? runCallbackIfConnected(pair.with(onConnected)) : pair);
+                            local,
+                            (_, pair) ->
+                                    pair.hasPeer(peer)
+                                            ? runCallbackIfConnected(pair.with(onConnected))
+                                            : pair);
             case PeerRestarting(var from, var to) ->
                     pairs.computeIfPresent(
                             to, (_, pair) -> pair.hasPeer(from) ? pair.withPeerRestarting() : pair);
             case VouchRequest(var from, var to, var requestedAtNanos) -> {
                 if (isCurrentIncarnation(to) && pairOperations.vouchesFor(to, from)) {
-                    sendToServer.accept(from.server(), new VouchGranted(to, from, requestedAtNanos));
+                    sendToServer.accept(
+                            from.server(), new VouchGranted(to, from, requestedAtNanos));
                 }
             }
             case VouchGranted(var from, var to, var requestedAtNanos) -> {
                 if (isCurrentIncarnation(to)) {
-                    pairOperations.extendByPeer(to, from, leaseRenewer.deadlineFor(requestedAtNanos));
+                    pairOperations.extendByPeer(
+                            to, from, leaseRenewer.deadlineFor(requestedAtNanos));
                 }
             }
             case PrepareForRestart() -> {
                 pairs.values()
                         .forEach(pair ->
-                                send(pair, new PeerRestarting(pair.members().local(), pair.members().peer())));
+                                send(
+                                        pair,
+                                        new PeerRestarting(
+                                                pair.members().local(), pair.members().peer())));
                 // Any further heartbeat would put the peer back on the normal timeout.
                 pairs.clear();
             }

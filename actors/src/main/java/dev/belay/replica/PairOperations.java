@@ -1,13 +1,13 @@
 package dev.belay.replica;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -35,20 +35,26 @@ public interface PairOperations {
      * does not open shared disks until it is told to take over from the primary.
      */
     CompletionStage<PairAddress> prepareSecondary(
-            RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec spec, DiskHistory diskHistory);
+            RunRight secondary,
+            RunRight primary,
+            PairPurpose purpose,
+            VmSpec spec,
+            DiskHistory diskHistory);
 
     /**
      * Syncs the prepared {@code secondary} from the {@code primary} while the guest runs. The
      * secondary's purpose determines when the stage completes:
+     *
      * <ul>
-     * <li>Lockstep: both replicas are in lockstep and the guest is running.
-     * <li>Mirror: each write reaches both servers before it is acknowledged to the guest.
-     * <li>Migration: the secondary has the complete guest, which is paused on both servers. If the
-     * guest was already using the secondary's disks, it never runs on this server again.
+     *   <li>Lockstep: both replicas are in lockstep and the guest is running.
+     *   <li>Mirror: each write reaches both servers before it is acknowledged to the guest.
+     *   <li>Migration: the secondary has the complete guest, which is paused on both servers. If
+     *       the guest was already using the secondary's disks, it never runs on this server again.
      * </ul>
      *
      * <p>After a failure the primary runs alone again, unless the exception is marked with {@link
      * HypervisorException#withRollbackFailed}. Repeated calls return the same result.
+     *
      * @param progressListener called on any thread, at most once for each stage and percentage
      * @return the steps performed and their durations
      */
@@ -72,6 +78,7 @@ public interface PairOperations {
      * a secondary is promoted. The hypervisor determines which case applies and whether the sync
      * had completed. The stage completes when the guest is running standalone with its output
      * unblocked. A valid lease is required. Repeated calls return the same result.
+     *
      * @return the steps performed and their durations
      */
     CompletionStage<List<Timing>> goSolo(RunRight winner, RunRight loser);
@@ -94,8 +101,9 @@ public interface PairOperations {
      * Handles the loss of heartbeats from the peer's node. The replica's network output is blocked
      * until {@link #goSolo} is called (safety.md 23). If the replica is a secondary, it also
      * prepares to take over. This method is thread-safe.
+     *
      * @return whether the peer counts as lost. The result is false for a mirror, because mirroring
-     * needs only the remote storage daemon, and this server monitors that daemon directly
+     *     needs only the remote storage daemon, and this server monitors that daemon directly
      */
     boolean onPeerSilent(RunRight replica);
 

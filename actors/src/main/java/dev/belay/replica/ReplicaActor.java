@@ -6,9 +6,9 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaCommand;
 import dev.belay.decision.replica.ReplicaContext;
 import dev.belay.decision.replica.ReplicaInput;
-import dev.belay.decision.replica.ReplicaStateMachine;
 import dev.belay.decision.replica.ReplicaState;
 import dev.belay.decision.replica.ReplicaState.ActivePair;
+import dev.belay.decision.replica.ReplicaStateMachine;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
@@ -45,10 +45,11 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
 
     /**
      * Creates the actor's behavior.
+     *
      * @param hasValidLease reports whether the server currently has permission to run VMs; must be
-     * thread-safe
+     *     thread-safe
      * @param sendToEntity sends an input to the VM's entity, which is the cluster-wide actor that
-     * manages the VM
+     *     manages the VM
      */
     public static Behavior<ReplicaInput> create(
             VmName vm,
@@ -99,7 +100,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private Behavior<ReplicaInput> onInput(ReplicaInput input) {
         var transition = ReplicaStateMachine.decide(state, buildContext(input), input);
         try {
-            if (input instanceof ReplicaInput.CommandReceived(VmAction.CheckRunning(var runRight, var level))) {
+            if (input
+                    instanceof
+                    ReplicaInput.CommandReceived(VmAction.CheckRunning(var runRight, var level))) {
                 pairOperations.setProtectionLevel(runRight, level);
             }
             transition.commands().forEach(this::execute);
@@ -136,21 +139,30 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private void updateHeartbeats(ReplicaState previousState, Optional<ActivePair> newPair) {
         var oldPair = previousState.activePair();
         if (!oldPair.equals(newPair)) {
-            oldPair.filter(previous -> newPair.filter(current -> current.local().equals(previous.local())).isEmpty())
-                    .ifPresent(previous -> heartbeats.tell(new PairHeartbeats.StopMonitoring(previous.local())));
+            oldPair.filter(previous ->
+                            newPair.filter(current -> current.local().equals(previous.local()))
+                                    .isEmpty())
+                    .ifPresent(previous ->
+                            heartbeats.tell(new PairHeartbeats.StopMonitoring(previous.local())));
             newPair.ifPresent(current ->
                     heartbeats.tell(
                             new PairHeartbeats.StartMonitoring(
-                                    current, previousState.isRunning(current.local()) || pairOperations.isInRestartGracePeriod(current.local()))));
+                                    current,
+                                    previousState.isRunning(current.local())
+                                            || pairOperations.isInRestartGracePeriod(
+                                                    current.local()))));
         }
     }
 
     private void execute(ReplicaCommand command) {
         switch (command) {
-            case ReplicaCommand.PersistEpochFloor(var epochFloor) -> epochFloorStore.write(state.vm(), epochFloor);
-            case ReplicaCommand.Launch(var runRight, var spec, var diskHistory) -> launch(runRight, spec, diskHistory);
+            case ReplicaCommand.PersistEpochFloor(var epochFloor) ->
+                    epochFloorStore.write(state.vm(), epochFloor);
+            case ReplicaCommand.Launch(var runRight, var spec, var diskHistory) ->
+                    launch(runRight, spec, diskHistory);
             case ReplicaCommand.Prepare prepare -> prepareSecondary(prepare);
-            case ReplicaCommand.AwaitSync(var runRight, var primary) -> awaitSync(runRight, primary);
+            case ReplicaCommand.AwaitSync(var runRight, var primary) ->
+                    awaitSync(runRight, primary);
             case ReplicaCommand.Sync(var runRight, var secondary, var address) ->
                     sync(runRight, secondary, address);
             case ReplicaCommand.GoSolo(var runRight, var loser) -> goSolo(runRight, loser);
@@ -161,14 +173,19 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                 }
             }
             case ReplicaCommand.CancelCopy(var runRight) -> replicas.cancelCopy(runRight);
-            case ReplicaCommand.InsertIsos(var runRight, var drives) -> replicas.insertIsos(runRight, drives);
+            case ReplicaCommand.InsertIsos(var runRight, var drives) ->
+                    replicas.insertIsos(runRight, drives);
             case ReplicaCommand.GrowDisks(var runRight, var disks) ->
                     replicas.growDisks(runRight, disks)
-                            .thenRun(() -> sendToEntity.accept(new VmInput.DisksGrown(runRight, disks)));
+                            .thenRun(() ->
+                                    sendToEntity.accept(new VmInput.DisksGrown(runRight, disks)));
             case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var userRequested) ->
-                    pairOperations.forceCheckpoint(runRight, secondary)
+                    pairOperations
+                            .forceCheckpoint(runRight, secondary)
                             .whenComplete((_, _) ->
-                                    sendToEntity.accept(new VmInput.HandOver(runRight, secondary, userRequested)));
+                                    sendToEntity.accept(
+                                            new VmInput.HandOver(
+                                                    runRight, secondary, userRequested)));
             case ReplicaCommand.RecordLockstep(var runRight, var peer) ->
                     pairOperations.onLockstepCommitted(runRight, peer);
             case ReplicaCommand.Terminate(var runRight, var kill) -> terminate(runRight, kill);
@@ -193,11 +210,16 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         getContext()
                 .pipeToSelf(
                         pairOperations.prepareSecondary(
-                                runRight, primary, command.purpose(), command.spec(), command.diskHistory()),
+                                runRight,
+                                primary,
+                                command.purpose(),
+                                command.spec(),
+                                command.diskHistory()),
                         (address, failure) ->
                                 address == null
                                         ? onStartFailed(runRight, failure)
-                                        : new ReplicaInput.SecondaryPrepared(runRight, primary, address));
+                                        : new ReplicaInput.SecondaryPrepared(
+                                                runRight, primary, address));
     }
 
     /**
@@ -207,10 +229,14 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
      */
     private void awaitSync(RunRight runRight, RunRight primary) {
         var self = getContext().getSelf();
-        Runnable reportInSync = () -> self.tell(new ReplicaInput.SecondaryInSync(runRight, primary));
-        pairOperations.awaitLockstep(runRight, primary)
+        Runnable reportInSync =
+                () -> self.tell(new ReplicaInput.SecondaryInSync(runRight, primary));
+        pairOperations
+                .awaitLockstep(runRight, primary)
                 .thenRun(() ->
-                        heartbeats.tell(new PairHeartbeats.RunWhenConnected(runRight, primary, reportInSync)));
+                        heartbeats.tell(
+                                new PairHeartbeats.RunWhenConnected(
+                                        runRight, primary, reportInSync)));
     }
 
     private void sync(RunRight runRight, RunRight secondary, PairAddress address) {
@@ -232,7 +258,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                                 secondary,
                                                 logFailure(runRight, "synced", failure),
                                                 isRolledBack(failure))
-                                        : new ReplicaInput.SyncCompleted(runRight, secondary, timings));
+                                        : new ReplicaInput.SyncCompleted(
+                                                runRight, secondary, timings));
     }
 
     private void goSolo(RunRight runRight, RunRight loser) {
@@ -244,7 +271,10 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                         ? new ReplicaInput.GoSoloFailed(
                                                 runRight,
                                                 loser,
-                                                logFailure(runRight, "detached from its partner", failure))
+                                                logFailure(
+                                                        runRight,
+                                                        "detached from its partner",
+                                                        failure))
                                         : new ReplicaInput.WentSolo(runRight, loser, timings));
     }
 
@@ -258,11 +288,15 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                         : new ReplicaInput.BorrowFailed(
                                                 runRight,
                                                 mirror,
-                                                logFailure(runRight, "switched to its mirror", failure)));
+                                                logFailure(
+                                                        runRight,
+                                                        "switched to its mirror",
+                                                        failure)));
     }
 
     private static boolean isRolledBack(@Nullable Throwable failure) {
-        return !(unwrap(failure) instanceof HypervisorException hypervisorError) || hypervisorError.isRolledBack();
+        return !(unwrap(failure) instanceof HypervisorException hypervisorError)
+                || hypervisorError.isRolledBack();
     }
 
     private String logFailure(RunRight runRight, String operation, @Nullable Throwable failure) {
@@ -283,7 +317,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         return new ReplicaInput.StartFailed(
                 runRight,
                 String.valueOf(cause == null ? null : cause.getMessage()),
-                !(cause instanceof HypervisorException hypervisorError) || hypervisorError.isRetryableElsewhere(),
+                !(cause instanceof HypervisorException hypervisorError)
+                        || hypervisorError.isRetryableElsewhere(),
                 cause instanceof HypervisorException startError && startError.guestNeverRan());
     }
 

@@ -14,7 +14,10 @@ public final class ReplicaInputs {
 
     public static ReplicaInput fromStatus(ReplicaStatus status) {
         return new ReplicaInput.Discovered(
-                status.runRight(), status.running(), status.detail(), toStateRole(status.pairRole()));
+                status.runRight(),
+                status.running(),
+                status.detail(),
+                toStateRole(status.pairRole()));
     }
 
     /**
@@ -37,17 +40,22 @@ public final class ReplicaInputs {
             case ReplicaEvent.Exited(var runRight, var cause, var detail) ->
                     new ReplicaInput.Exited(runRight, cause, detail);
             case ReplicaEvent.PoweredOff(var runRight) ->
-                    new ReplicaInput.ProblemDetected(runRight, new VmInput.LockstepGuestPoweredOff(runRight));
+                    new ReplicaInput.ProblemDetected(
+                            runRight, new VmInput.LockstepGuestPoweredOff(runRight));
             case ReplicaEvent.Panicked(var runRight) ->
                     new ReplicaInput.ProblemDetected(runRight, new VmInput.GuestPanicked(runRight));
             case ReplicaEvent.DiskFailed(var runRight, var disk, var reason) ->
-                    new ReplicaInput.ProblemDetected(runRight, new VmInput.DiskFailed(runRight, disk, reason));
+                    new ReplicaInput.ProblemDetected(
+                            runRight, new VmInput.DiskFailed(runRight, disk, reason));
             case ReplicaEvent.DiskUnresponsive(var runRight, var reason) ->
-                    new ReplicaInput.ProblemDetected(runRight, new VmInput.DiskStalled(runRight, reason));
+                    new ReplicaInput.ProblemDetected(
+                            runRight, new VmInput.DiskStalled(runRight, reason));
             case ReplicaEvent.PeerLost(var runRight, var peer, var reason) ->
-                    new ReplicaInput.ProblemDetected(runRight, new VmInput.PeerLost(runRight, peer, reason));
+                    new ReplicaInput.ProblemDetected(
+                            runRight, new VmInput.PeerLost(runRight, peer, reason));
             case ReplicaEvent.Hung(var runRight, var reason) ->
-                    new ReplicaInput.ProblemDetected(runRight, new VmInput.ReplicaHung(runRight, reason));
+                    new ReplicaInput.ProblemDetected(
+                            runRight, new VmInput.ReplicaHung(runRight, reason));
         };
     }
 }

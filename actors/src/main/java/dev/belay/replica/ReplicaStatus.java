@@ -4,6 +4,7 @@ import dev.belay.model.RunRight;
 
 /**
  * The status of a replica (a VM's process on this server), as reported by its hypervisor.
+ *
  * @param detail text for display, such as the PID, exit status or signal
  */
 public record ReplicaStatus(RunRight runRight, boolean running, String detail, PairRole pairRole) {

@@ -1,13 +1,13 @@
 package dev.belay.replica;
 
-import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.spec.DiskSpec;
+import dev.belay.decision.DiskJob;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -30,15 +30,17 @@ public interface Replicas {
      * already running, its status is returned. Any older replica of the VM on this server is killed
      * first, and its disk exports are closed. A valid lease for the incarnation is required
      * (safety.md 11).
+     *
      * @param diskHistory determines how mirrored disks are handled. They are created if the guest
-     * has never run; otherwise the start fails if a disk is missing. Disks that belong to an
-     * earlier VM of the same name are moved aside
+     *     has never run; otherwise the start fails if a disk is missing. Disks that belong to an
+     *     earlier VM of the same name are moved aside
      */
     CompletionStage<ReplicaStatus> start(RunRight runRight, VmSpec spec, DiskHistory diskHistory);
 
     /**
      * Stops all replicas of the VM up to the given epoch, if there are any. The stage completes
      * when their processes have exited, their exports are closed and their tap devices are removed.
+     *
      * @return a user-facing explanation if a guest did not shut down and had to be killed
      */
     CompletionStage<Optional<String>> stop(VmName vm, Epoch maxEpoch, StopMode mode);

@@ -57,7 +57,10 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
         super(context);
         context.setLoggerName(ComponentActor.class);
         this.sensor = sensor;
-        this.stateMachine = ComponentStateMachine.withMaxRecoveryPolls(coolDown.dividedBy(sensor.pollInterval())).onReadings(sensor.knownComponents());
+        this.stateMachine =
+                ComponentStateMachine.withMaxRecoveryPolls(
+                                coolDown.dividedBy(sensor.pollInterval()))
+                        .onReadings(sensor.knownComponents());
         this.listener = listener;
         this.executor =
                 Executors.newSingleThreadExecutor(
@@ -83,7 +86,9 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
                 .pipeToSelf(
                         CompletableFuture.supplyAsync(sensor::poll, executor),
                         (components, failure) ->
-                                components == null ? new PollFailed(failure) : new PollSucceeded(components));
+                                components == null
+                                        ? new PollFailed(failure)
+                                        : new PollSucceeded(components));
         return this;
     }
 
@@ -118,7 +123,9 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
      * no components exist.
      */
     private Behavior<Message> onMissingReading(int missingReadings) {
-        return !hasReported && stateMachine.reportedComponents().isEmpty() ? this : transitionTo(stateMachine.onSensorTimeout(missingReadings));
+        return !hasReported && stateMachine.reportedComponents().isEmpty()
+                ? this
+                : transitionTo(stateMachine.onSensorTimeout(missingReadings));
     }
 
     private Behavior<Message> transitionTo(ComponentStateMachine next) {

@@ -49,11 +49,13 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
 
     /**
      * This server's reply to a drill request.
+     *
      * @param refusal the reason for refusing, or empty if the drill may proceed
      */
     public record Consent(Optional<String> refusal) {}
 
-    private record PrerequisitesChecked(Prepare request, Optional<String> problem) implements Message {}
+    private record PrerequisitesChecked(Prepare request, Optional<String> problem)
+            implements Message {}
 
     private record CleanUp() implements Message {}
 
@@ -70,7 +72,9 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     }
 
     private DrillActor(
-            ActorContext<Message> context, TimerScheduler<Message> timers, NetworkIsolation isolation) {
+            ActorContext<Message> context,
+            TimerScheduler<Message> timers,
+            NetworkIsolation isolation) {
         super(context);
         context.setLoggerName(DrillActor.class);
         this.timers = timers;

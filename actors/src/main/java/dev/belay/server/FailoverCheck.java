@@ -72,6 +72,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
 
     /**
      * Creates the actor's behavior.
+     *
      * @param check returns the problems that prevent this server from starting a VM; must be cheap
      * @param listener receives each VM's problems, both periodically and whenever they change
      */
@@ -89,7 +90,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             Duration recheckInterval,
             Duration checkTimeout) {
         return Behaviors.setup(context ->
-                new FailoverCheck(context, candidates, check, listener, recheckInterval, checkTimeout));
+                new FailoverCheck(
+                        context, candidates, check, listener, recheckInterval, checkTimeout));
     }
 
     private FailoverCheck(
@@ -127,7 +129,9 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         }
         lastCandidates = currentCandidates;
         var names =
-                currentCandidates.stream().map(candidate -> candidate.vm().name()).collect(Collectors.toSet());
+                currentCandidates.stream()
+                        .map(candidate -> candidate.vm().name())
+                        .collect(Collectors.toSet());
         results.keySet().retainAll(names);
         pendingChecks.values().removeIf(CompletableFuture::isDone);
         long now = System.nanoTime();
@@ -135,7 +139,10 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
                 .filter(candidate -> isDue(candidate, now))
                 .sorted(Comparator.comparingLong(candidate -> -resultAgeNanos(candidate, now)))
                 .forEach(dueCandidates::add);
-        nextRoundAtNanos = dueCandidates.isEmpty() ? now + recheckInterval.toNanos() - oldestResultAgeNanos(now) : now;
+        nextRoundAtNanos =
+                dueCandidates.isEmpty()
+                        ? now + recheckInterval.toNanos() - oldestResultAgeNanos(now)
+                        : now;
         return checkNext();
     }
 
@@ -143,7 +150,10 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         checkInProgress = false;
         results.put(
                 completion.candidate().vm().name(),
-                new CheckResult(completion.candidate(), summarize(completion.problems()), System.nanoTime()));
+                new CheckResult(
+                        completion.candidate(),
+                        summarize(completion.problems()),
+                        System.nanoTime()));
         return checkNext();
     }
 
@@ -170,7 +180,10 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     }
 
     private long oldestResultAgeNanos(long now) {
-        return results.values().stream().mapToLong(result -> now - result.checkedAtNanos()).max().orElse(0);
+        return results.values().stream()
+                .mapToLong(result -> now - result.checkedAtNanos())
+                .max()
+                .orElse(0);
     }
 
     private void startCheck(Candidate candidate) {
@@ -191,7 +204,9 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
                 .pipeToSelf(
                         future.copy().orTimeout(checkTimeout.toMillis(), TimeUnit.MILLISECONDS),
                         (problems, _) ->
-                                new CheckCompleted(candidate, problems == null ? timeoutProblems() : problems));
+                                new CheckCompleted(
+                                        candidate,
+                                        problems == null ? timeoutProblems() : problems));
     }
 
     private List<String> timeoutProblems() {
@@ -210,7 +225,10 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         long now = System.nanoTime();
         // The first report waits for a full round. A partial report would clear problems that the
         // previous node process reported.
-        boolean changed = lastReport.map(previous -> !previous.equals(problemsByVm)).orElse(dueCandidates.isEmpty());
+        boolean changed =
+                lastReport
+                        .map(previous -> !previous.equals(problemsByVm))
+                        .orElse(dueCandidates.isEmpty());
         if (changed || now - lastReportedAtNanos >= recheckInterval.toNanos()) {
             lastReportedAtNanos = now;
             lastReport = Optional.of(Map.copyOf(problemsByVm));
@@ -220,6 +238,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
 
     private static String summarize(List<String> problems) {
         var summary = String.join(" ", problems);
-        return summary.length() <= MAX_SUMMARY_LENGTH ? summary : summary.substring(0, MAX_SUMMARY_LENGTH - 1) + "…";
+        return summary.length() <= MAX_SUMMARY_LENGTH
+                ? summary
+                : summary.substring(0, MAX_SUMMARY_LENGTH - 1) + "…";
     }
 }

@@ -20,6 +20,7 @@ import org.apache.pekko.util.ByteString;
 /**
  * Wraps a {@link GuestChannel} in Pekko streams so that another node can use it. A slow reader
  * applies backpressure to the channel, so memory use is bounded.
+ *
  * @param fromGuest the guest's output
  * @param toGuest accepts the user's input
  */
@@ -38,7 +39,9 @@ public record GuestStreams(
         var sourceRef = source(channel).runWith(StreamRefs.sourceRef(), system);
         var sinkRef = StreamRefs.<ByteString>sinkRef().to(sink(channel)).run(system);
         return new ServerQueryHandler.ChannelOpened(
-                Optional.empty(), resolver.toSerializationFormat(sourceRef), resolver.toSerializationFormat(sinkRef));
+                Optional.empty(),
+                resolver.toSerializationFormat(sourceRef),
+                resolver.toSerializationFormat(sinkRef));
     }
 
     /** Connects to streams that another node has published. */
@@ -62,7 +65,8 @@ public record GuestStreams(
     private static Source<ByteString, NotUsed> source(GuestChannel channel) {
         return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(channel),
-                resource -> CompletableFuture.supplyAsync(() -> readNext(resource), BLOCKING_EXECUTOR),
+                resource ->
+                        CompletableFuture.supplyAsync(() -> readNext(resource), BLOCKING_EXECUTOR),
                 resource -> {
                     resource.close();
                     return CompletableFuture.completedFuture(Done.getInstance());

@@ -14,8 +14,9 @@ import java.util.Optional;
  * Stores this server's latest incarnation (generation number). The file also records the boot in
  * which the incarnation was assigned, and whether the incarnation has ended. It is a single line
  * that is written atomically.
+ *
  * @param leaseTerms the timing settings for the server's lease (its permission to run VMs), which
- * are stored with each entry
+ *     are stored with each entry
  */
 public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
     private static final String CLEANED_UP_TOKEN = "clean";
@@ -23,8 +24,9 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
 
     /**
      * A stored incarnation.
+     *
      * @param cleanedUp whether all VMs of the incarnation have been killed. If so, the cluster may
-     * already have been notified, and the incarnation must never be used again
+     *     already have been notified, and the incarnation must never be used again
      */
     public record Entry(String bootId, Incarnation incarnation, boolean cleanedUp) {
         /**
@@ -44,11 +46,16 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
     public Optional<Entry> read() {
         try {
             var tokens =
-                    readTokens().stream().filter(token -> !token.startsWith(LEASE_PREFIX)).toArray(String[]::new);
+                    readTokens().stream()
+                            .filter(token -> !token.startsWith(LEASE_PREFIX))
+                            .toArray(String[]::new);
             boolean cleanedUp = tokens.length == 3 && tokens[2].equals(CLEANED_UP_TOKEN);
             return tokens.length == 2 || cleanedUp
                     ? Optional.of(
-                            new Entry(tokens[0], new Incarnation(Long.parseLong(tokens[1])), cleanedUp))
+                            new Entry(
+                                    tokens[0],
+                                    new Incarnation(Long.parseLong(tokens[1])),
+                                    cleanedUp))
                     : Optional.empty();
         } catch (IOException | NumberFormatException e) {
             return Optional.empty();

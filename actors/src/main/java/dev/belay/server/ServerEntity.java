@@ -1,6 +1,5 @@
 package dev.belay.server;
 
-import dev.belay.model.WireName;
 import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.Decision;
 import dev.belay.decision.access.RequestAudited;
@@ -10,13 +9,14 @@ import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerState;
-import dev.belay.entity.StateMachineEntity;
+import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.entity.Reply;
+import dev.belay.entity.StateMachineEntity;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -47,11 +47,14 @@ public final class ServerEntity
 
     /**
      * A request for admission from the server's node.
+     *
      * @param address the sender's address, which is checked to detect two nodes with the same name
      * @param replaceLeaseTerms whether the node's lease terms (timing settings) should replace
-     * those of the cluster
+     *     those of the cluster
      */
-    public record Join(ServerInput.Join input, String address, @WireName("change") boolean replaceLeaseTerms) implements Message {}
+    public record Join(
+            ServerInput.Join input, String address, @WireName("change") boolean replaceLeaseTerms)
+            implements Message {}
 
     /** An input that needs no reply, such as a request from a VM's entity. */
     public record DeliverInput(ServerInput input) implements Message {}
@@ -61,7 +64,8 @@ public final class ServerEntity
             implements Message {}
 
     /** A request together with the identity of the requester. */
-    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
+    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request)
+            implements Message {}
 
     /**
      * Triggers processing of the batched VM requests. The entity sends this message to itself, so
@@ -70,16 +74,20 @@ public final class ServerEntity
     private record ProcessBatch() implements Message {}
 
     /** A failure detector notification, with the incarnation that was current when it arrived. */
-    record LivenessReported(ServerFailureDetector.Notification notification, Incarnation incarnation) implements Message {}
+    record LivenessReported(
+            ServerFailureDetector.Notification notification, Incarnation incarnation)
+            implements Message {}
 
     record InternalInput(ServerInput input) implements Message {}
 
     /**
      * The entity has waited long enough for the server's last lease to expire.
+     *
      * @param retries the number of times that this message was deferred because the failure
-     * detector's last report was stale
+     *     detector's last report was stale
      */
-    record LeaseWaitElapsed(ServerAction.AwaitLeaseExpiry action, String detail, int retries) implements Message {}
+    record LeaseWaitElapsed(ServerAction.AwaitLeaseExpiry action, String detail, int retries)
+            implements Message {}
 
     /** The cluster's reply to the lease terms proposed in a join request. */
     record LeaseTermsReceived(Join join, LeaseTerms clusterTerms) implements Message {}
@@ -90,7 +98,8 @@ public final class ServerEntity
      */
     record LeaseTermsRequestFailed(Throwable cause) implements Message {}
 
-    private record FenceAgentCall(Incarnation incarnation, CompletableFuture<FenceAgent.Result> result) {}
+    private record FenceAgentCall(
+            Incarnation incarnation, CompletableFuture<FenceAgent.Result> result) {}
 
     /**
      * An older report is stale, because the failure detector reports a lost server several times
@@ -103,7 +112,8 @@ public final class ServerEntity
     private static final Duration RECHECK_DELAY = Duration.ofMillis(200);
     private static final int MAX_RECHECKS = 2;
 
-    private record LossReport(ServerFailureDetector.ServerLost loss, Incarnation incarnation, long receivedAtNanos) {}
+    private record LossReport(
+            ServerFailureDetector.ServerLost loss, Incarnation incarnation, long receivedAtNanos) {}
 
     public static Behavior<Message> create(ServerName name, ServerEntityEnvironment environment) {
         return supervised(entityContext -> new ServerEntity(entityContext, name, environment));
@@ -120,7 +130,10 @@ public final class ServerEntity
 
     private long batchScheduledAtNanos;
 
-    private ServerEntity(EntityContext<Message> entityContext, ServerName name, ServerEntityEnvironment environment) {
+    private ServerEntity(
+            EntityContext<Message> entityContext,
+            ServerName name,
+            ServerEntityEnvironment environment) {
         super(entityContext, "server", name.value());
         this.context = entityContext.context();
         this.name = name;
@@ -164,7 +177,9 @@ public final class ServerEntity
     protected void onRecovered(ServerState state) {
         environment.subscribe(
                 name,
-                context.messageAdapter(ServerFailureDetector.Notification.class, notification -> new LivenessReported(notification, currentIncarnation)));
+                context.messageAdapter(
+                        ServerFailureDetector.Notification.class,
+                        notification -> new LivenessReported(notification, currentIncarnation)));
     }
 
     @Override
@@ -199,7 +214,8 @@ public final class ServerEntity
                                         : new LeaseTermsRequestFailed(failure));
                 yield Effect().none();
             }
-            case LeaseTermsReceived(var join, var clusterTerms) -> onLeaseTermsReceived(state, join, clusterTerms);
+            case LeaseTermsReceived(var join, var clusterTerms) ->
+                    onLeaseTermsReceived(state, join, clusterTerms);
             case LeaseTermsRequestFailed(var cause) -> {
                 context.getLog()
                         .warn("cluster lease settings are not known yet: {}", cause.toString());
@@ -223,16 +239,21 @@ public final class ServerEntity
                 yield processAll(state, batch);
             }
             case InternalInput(var input) -> process(state, input);
-            case Request(var input, var replyTo) -> process(state, withLocalReachability(input), replyTo::tell);
+            case Request(var input, var replyTo) ->
+                    process(state, withLocalReachability(input), replyTo::tell);
             case AuditedRequest(var audit, var request) ->
                     onBehalfOf(Optional.of(audit), () -> onMessage(state, request));
             case LivenessReported(ServerFailureDetector.ServerLost loss, var incarnation) -> {
                 lastLossReport = Optional.of(new LossReport(loss, incarnation, System.nanoTime()));
                 yield process(state, toLostInput(loss, incarnation));
             }
-            case LivenessReported(ServerFailureDetector.ServerResponded response, var incarnation) -> {
+            case LivenessReported(
+                            ServerFailureDetector.ServerResponded response,
+                            var incarnation) -> {
                 lastLossReport = Optional.empty();
-                yield process(state, new ServerInput.Responded(response.incarnation().orElse(incarnation)));
+                yield process(
+                        state,
+                        new ServerInput.Responded(response.incarnation().orElse(incarnation)));
             }
             case LeaseWaitElapsed expiry -> onLeaseWaitElapsed(state, expiry);
         };
@@ -242,9 +263,14 @@ public final class ServerEntity
      * Briefly defers the decision if the failure detector's last report is stale. That happens
      * after this node has stalled, because the timer then fires before fresh reports arrive.
      */
-    private Effect<Object, ServerState> onLeaseWaitElapsed(ServerState state, LeaseWaitElapsed expiry) {
-        var recentReport = lastLossReport.filter(report -> System.nanoTime() - report.receivedAtNanos() < MAX_LOSS_REPORT_AGE_NANOS);
-        if (lastLossReport.isPresent() && recentReport.isEmpty() && expiry.retries() < MAX_RECHECKS) {
+    private Effect<Object, ServerState> onLeaseWaitElapsed(
+            ServerState state, LeaseWaitElapsed expiry) {
+        var recentReport =
+                lastLossReport.filter(report ->
+                        System.nanoTime() - report.receivedAtNanos() < MAX_LOSS_REPORT_AGE_NANOS);
+        if (lastLossReport.isPresent()
+                && recentReport.isEmpty()
+                && expiry.retries() < MAX_RECHECKS) {
             context.scheduleOnce(
                     RECHECK_DELAY,
                     context.getSelf(),
@@ -257,10 +283,12 @@ public final class ServerEntity
                         expiry.action().incarnation(),
                         expiry.action().suspicionId(),
                         expiry.detail(),
-                        recentReport.map(report -> toLostInput(report.loss(), report.incarnation()))));
+                        recentReport.map(
+                                report -> toLostInput(report.loss(), report.incarnation()))));
     }
 
-    private ServerInput.Lost toLostInput(ServerFailureDetector.ServerLost loss, Incarnation incarnation) {
+    private ServerInput.Lost toLostInput(
+            ServerFailureDetector.ServerLost loss, Incarnation incarnation) {
         return new ServerInput.Lost(
                 incarnation,
                 loss.evidence(),
@@ -289,7 +317,8 @@ public final class ServerEntity
                 : ServerInput.FencingMode.AFTER_LEASE_EXPIRY;
     }
 
-    private Effect<Object, ServerState> onLeaseTermsReceived(ServerState state, Join join, LeaseTerms clusterTerms) {
+    private Effect<Object, ServerState> onLeaseTermsReceived(
+            ServerState state, Join join, LeaseTerms clusterTerms) {
         var refusal = ClusterStateMachine.checkLeaseTerms(clusterTerms, join.input().terms());
         refusal.ifPresent(reason -> {
             context.getLog().warn("{} was not admitted: {}", name, reason);
@@ -301,7 +330,8 @@ public final class ServerEntity
     private ServerInput.Request withLocalReachability(ServerInput.Request request) {
         return switch (request) {
             case ServerInput.ConfirmOff(var incarnation, var responding) ->
-                    new ServerInput.ConfirmOff(incarnation, responding || environment.isReachable(name));
+                    new ServerInput.ConfirmOff(
+                            incarnation, responding || environment.isReachable(name));
             case ServerInput.EndQuarantine endQuarantine -> endQuarantine;
             case ServerInput.MaintenanceRequest maintenance -> maintenance;
         };
@@ -318,14 +348,19 @@ public final class ServerEntity
                                         delay.toMillis(),
                                         // This text is used only if no fence agent has confirmed
                                         // the power-off by the time the timer fires.
-                                        awaitExpiry.suspicionId() == ServerAction.AwaitLeaseExpiry.FENCED
+                                        awaitExpiry.suspicionId()
+                                                                == ServerAction.AwaitLeaseExpiry
+                                                                        .FENCED
                                                         && environment.fenceAgent().handles(name)
                                                 ? " before any fence agent confirmed"
                                                 : "");
                 scheduleOnce(action, delay, new LeaseWaitElapsed(awaitExpiry, reason, 0));
             }
             case ServerAction.ScheduleFailureExpiry(var failureNumber) ->
-                    scheduleOnce(action, FailureHistory.WINDOW, new InternalInput(new ServerInput.FailureExpired(failureNumber)));
+                    scheduleOnce(
+                            action,
+                            FailureHistory.WINDOW,
+                            new InternalInput(new ServerInput.FailureExpired(failureNumber)));
             case ServerAction.ScheduleCoolDown(var incarnation) ->
                     scheduleOnce(
                             action,
@@ -334,7 +369,9 @@ public final class ServerEntity
             case ServerAction.CallFenceAgent(var server, var incarnation) ->
                     callFenceAgent(server, incarnation);
             case ServerAction.CancelFenceAgent _ -> cancelFenceAgent();
-            case ServerAction.NotifyAdmitted _, ServerAction.RequestCleanup _, ServerAction.NotifyVm _ ->
+            case ServerAction.NotifyAdmitted _,
+                    ServerAction.RequestCleanup _,
+                    ServerAction.NotifyVm _ ->
                     environment.dispatch(action);
         }
     }
@@ -353,7 +390,8 @@ public final class ServerEntity
     }
 
     private void callFenceAgent(ServerName server, Incarnation incarnation) {
-        boolean alreadyCalled = fenceAgentCall.filter(call -> call.incarnation().equals(incarnation)).isPresent();
+        boolean alreadyCalled =
+                fenceAgentCall.filter(call -> call.incarnation().equals(incarnation)).isPresent();
         if (alreadyCalled || !environment.fenceAgent().handles(server)) {
             return;
         }

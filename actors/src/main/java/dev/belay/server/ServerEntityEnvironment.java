@@ -20,9 +20,11 @@ public interface ServerEntityEnvironment {
     /**
      * Returns the cluster's lease terms. These are the timing settings of the leases that permit
      * servers to run VMs. A cluster that has no terms yet accepts the proposed terms.
+     *
      * @param replaceExisting whether the proposed terms should also replace existing terms
      */
-    CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposedTerms, boolean replaceExisting);
+    CompletionStage<LeaseTerms> proposeLeaseTerms(
+            LeaseTerms proposedTerms, boolean replaceExisting);
 
     /** Notifies the server's node that it is not admitted. Delivery is not guaranteed. */
     void refuseAdmission(ServerName server, String reason);

@@ -50,8 +50,9 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
 
     /**
      * The collaborators and settings of the actor.
+     *
      * @param coolDown the longest time that a failed component must stay healthy before it is
-     * trusted again
+     *     trusted again
      * @param candidates supplies the VMs that might fail over to this server
      * @param check returns the problems that prevent this server from running a VM; must be cheap
      */
@@ -116,8 +117,12 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
                 reportComponents();
             }
             case PrerequisitesChecked(var problemsByVm) ->
-                    servingIncarnation.ifPresent(
-                            incarnation -> dependencies.sendToEntity().accept(new ServerInput.MissingPrerequisitesReported(incarnation, problemsByVm)));
+                    servingIncarnation.ifPresent(incarnation ->
+                            dependencies
+                                    .sendToEntity()
+                                    .accept(
+                                            new ServerInput.MissingPrerequisitesReported(
+                                                    incarnation, problemsByVm)));
         }
         return this;
     }
@@ -136,10 +141,13 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
         boolean allSensorsReported = componentsBySensor.size() == dependencies.sensors().size();
         boolean anyUnhealthy = allComponents.stream().anyMatch(Component::isUnhealthy);
         if (servingIncarnation.isPresent() && (allSensorsReported || anyUnhealthy)) {
-            var report = new ServerInput.ComponentsReported(servingIncarnation.get(), allComponents);
+            var report =
+                    new ServerInput.ComponentsReported(servingIncarnation.get(), allComponents);
             repeatCount = lastReport.filter(report::equals).isPresent() ? repeatCount + 1 : 1;
             lastReport = Optional.of(report);
-            if (anyUnhealthy || repeatCount <= HEALTHY_REPORT_THROTTLE || repeatCount % HEALTHY_REPORT_THROTTLE == 0) {
+            if (anyUnhealthy
+                    || repeatCount <= HEALTHY_REPORT_THROTTLE
+                    || repeatCount % HEALTHY_REPORT_THROTTLE == 0) {
                 dependencies.sendToEntity().accept(report);
             }
         }

@@ -1,6 +1,5 @@
 package dev.belay.server;
 
-import dev.belay.model.WireName;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
@@ -8,8 +7,8 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.decision.server.IncarnationCommand;
 import dev.belay.decision.server.IncarnationInput;
-import dev.belay.decision.server.IncarnationStateMachine;
 import dev.belay.decision.server.IncarnationState;
+import dev.belay.decision.server.IncarnationStateMachine;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.StartQueue;
@@ -18,12 +17,13 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
-import dev.belay.replica.ReplicaInputs;
 import dev.belay.replica.PairHeartbeats;
 import dev.belay.replica.ReplicaActor;
 import dev.belay.replica.ReplicaEvent;
+import dev.belay.replica.ReplicaInputs;
 import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.StopMode;
 import java.io.UncheckedIOException;
@@ -69,7 +69,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     public sealed interface Message {}
 
     /** A command from a VM's entity. */
-    public record ForwardToReplica(@WireName("order") VmAction.ReplicaCommand command) implements Message {}
+    public record ForwardToReplica(@WireName("order") VmAction.ReplicaCommand command)
+            implements Message {}
 
     /** Sent by this server's entity when it has admitted the server to the cluster. */
     public record Admitted(@WireName("admitted") ServerState.Server admission) implements Message {}
@@ -107,7 +108,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     /** A VM start has succeeded or failed. */
     record StartFinished(RunRight runRight) implements Message {}
 
-    record ReattachFinished(List<ReplicaStatus> statuses, Optional<Throwable> failure) implements Message {}
+    record ReattachFinished(List<ReplicaStatus> statuses, Optional<Throwable> failure)
+            implements Message {}
 
     record CleanupFinished(Optional<Throwable> failure) implements Message {}
 
@@ -117,16 +119,17 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
 
     /**
      * The collaborators and settings of the actor.
+     *
      * @param initialReattach the result of {@link dev.belay.replica.Replicas#reattach} at process
-     * startup
+     *     startup
      * @param sendJoin sends a join request to this server's entity
      * @param sendSignOff notifies this server's entity that the incarnation has ended because of a
-     * shutdown
+     *     shutdown
      * @param heartbeatsFactory creates the heartbeat actor, given the listener for lost peers
      * @param healthBehavior the behavior of the actor that monitors the server's components
      * @param memoryMiB the memory available to guests
      * @param shuttingDown whether the machine is already shutting down, in which case this process
-     * accepts no VMs
+     *     accepts no VMs
      */
     public record Dependencies(
             Hypervisor hypervisor,
@@ -176,11 +179,13 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
 
     /**
      * Creates the actor's behavior.
+     *
      * @param clock a monotonic clock for timing VM starts
      */
     static Behavior<Message> create(Dependencies dependencies, Supplier<Duration> clock) {
         return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new ServerNode(context, timers, dependencies, clock)));
+                Behaviors.withTimers(
+                        timers -> new ServerNode(context, timers, dependencies, clock)));
     }
 
     private ServerNode(
@@ -198,15 +203,25 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                 new IncarnationState.Reattaching(
                         savedEntry.map(IncarnationFile.Entry::incarnation).orElse(Incarnation.NONE),
                         savedEntry.map(IncarnationFile.Entry::cleanedUp).orElse(false),
-                        savedEntry.filter(entry -> !entry.bootId().equals(dependencies.bootId())).isPresent());
+                        savedEntry
+                                .filter(entry -> !entry.bootId().equals(dependencies.bootId()))
+                                .isPresent());
         var self = context.getSelf();
         Consumer<ReplicaEvent> listener =
                 event -> self.tell(new ReplicaEventReceived(ReplicaInputs.fromEvent(event)));
         dependencies.hypervisor().replicas().setListener(listener);
-        dependencies.leaseRenewer().setFencedListener(incarnation -> self.tell(new LeaseRefused(incarnation)));
-        this.heartbeats = context.spawn(dependencies.heartbeatsFactory().apply(listener), PairHeartbeats.ACTOR_NAME);
+        dependencies
+                .leaseRenewer()
+                .setFencedListener(incarnation -> self.tell(new LeaseRefused(incarnation)));
+        this.heartbeats =
+                context.spawn(
+                        dependencies.heartbeatsFactory().apply(listener),
+                        PairHeartbeats.ACTOR_NAME);
         this.healthActor = context.spawn(dependencies.healthBehavior(), "health");
-        this.queryHandler = context.spawn(ServerQueryHandler.create(dependencies.hypervisor().inspector(), self), "desk");
+        this.queryHandler =
+                context.spawn(
+                        ServerQueryHandler.create(dependencies.hypervisor().inspector(), self),
+                        "desk");
         if (dependencies.shuttingDown()) {
             self.tell(new Leave());
         }
@@ -221,7 +236,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case ForwardToReplica(VmAction.StartReplica start) -> forward(startQueue.enqueue(start, now()));
+            case ForwardToReplica(VmAction.StartReplica start) ->
+                    forward(startQueue.enqueue(start, now()));
             case ForwardToReplica(VmAction.StopReplica stop) -> {
                 forward(startQueue.cancel(stop.runRight(), now()));
                 forward(stop);
@@ -230,7 +246,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
             case StartFinished(var runRight) -> forward(startQueue.finish(runRight, now()));
             case Query query -> queryHandler.tell(query);
             case HeartbeatEnvelope envelope -> heartbeats.tell(envelope.content());
-            case GetQueuePositions(var replyTo) -> replyTo.tell(new QueuePositions(startQueue.positions()));
+            case GetQueuePositions(var replyTo) ->
+                    replyTo.tell(new QueuePositions(startQueue.positions()));
             case Admitted(var admission) -> onAdmitted(admission);
             case CleanUp(var upTo, var fenced) ->
                     decide(new IncarnationInput.CleanUp(upTo, fenced));
@@ -281,7 +298,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
         if (!transition.state().equals(state)) {
             getContext().getLog().info("{} on {} -> {}", input, state, transition.state());
-            healthActor.tell(new ServerHealth.IncarnationChanged(servingIncarnation(transition.state())));
+            healthActor.tell(
+                    new ServerHealth.IncarnationChanged(servingIncarnation(transition.state())));
         }
         state = transition.state();
         return true;
@@ -296,11 +314,16 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     private void execute(IncarnationCommand command) {
         switch (command) {
             case IncarnationCommand.Persist(var incarnation, var cleanedUp) ->
-                    dependencies.incarnationFile()
-                            .write(new IncarnationFile.Entry(dependencies.bootId(), incarnation, cleanedUp));
-            case IncarnationCommand.HoldLease(var incarnation) -> dependencies.leaseRenewer().setIncarnation(incarnation);
+                    dependencies
+                            .incarnationFile()
+                            .write(
+                                    new IncarnationFile.Entry(
+                                            dependencies.bootId(), incarnation, cleanedUp));
+            case IncarnationCommand.HoldLease(var incarnation) ->
+                    dependencies.leaseRenewer().setIncarnation(incarnation);
             case IncarnationCommand.Join(var heldIncarnation, var cleanedUp) ->
-                    dependencies.sendJoin()
+                    dependencies
+                            .sendJoin()
                             .accept(
                                     new ServerInput.Join(
                                             dependencies.bootId(),
@@ -331,7 +354,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         var stops =
                 dependencies.hypervisor().replicas().runningReplicas().stream()
                         .map(status ->
-                                dependencies.hypervisor()
+                                dependencies
+                                        .hypervisor()
                                         .replicas()
                                         .stop(
                                                 status.runRight().vm(),
@@ -423,7 +447,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         var termination = hypervisorReplicas.killAll();
         getContext()
                 .pipeToSelf(
-                        command.isNewToCluster() ? termination.thenCompose(_ -> hypervisorReplicas.moveDisksAside()) : termination,
+                        command.isNewToCluster()
+                                ? termination.thenCompose(_ -> hypervisorReplicas.moveDisksAside())
+                                : termination,
                         (_, failure) -> new CleanupFinished(Optional.ofNullable(failure)));
     }
 
@@ -471,7 +497,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      * lockstep has a separate input, because its QEMU pauses instead of exiting.
      */
     private static boolean isGuestExit(VmInput input) {
-        return input instanceof VmInput.ReplicaGone || input instanceof VmInput.LockstepGuestPoweredOff;
+        return input instanceof VmInput.ReplicaGone
+                || input instanceof VmInput.LockstepGuestPoweredOff;
     }
 
     private ActorRef<ReplicaInput> spawnReplicaActor(VmName vm) {
@@ -487,7 +514,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                                 heartbeats,
                                 dependencies.leaseRenewer()::isValid,
                                 input -> {
-                                    runRightIfStartFinished(input).map(StartFinished::new).ifPresent(self::tell);
+                                    runRightIfStartFinished(input)
+                                            .map(StartFinished::new)
+                                            .ifPresent(self::tell);
                                     if (!shuttingDown || !isGuestExit(input)) {
                                         dependencies.sendToVmEntity().accept(vm, input);
                                     }

@@ -1,6 +1,5 @@
 package dev.belay.server;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -9,13 +8,14 @@ import dev.belay.model.ClusterImage;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Failures;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.GuestChannel;
+import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ServerInspector;
@@ -46,11 +46,17 @@ public final class ServerQueryHandler {
      */
     private static final Duration QUEUE_POSITIONS_TIMEOUT = Duration.ofMillis(500);
 
-    record QueryContext(ServerInspector inspector, ActorRef<ServerNode.Message> serverNode, ActorSystem<?> system) {
+    record QueryContext(
+            ServerInspector inspector,
+            ActorRef<ServerNode.Message> serverNode,
+            ActorSystem<?> system) {
         /** Returns each waiting VM's position in the start queue. */
         private CompletionStage<Map<VmName, Integer>> queuePositions() {
             return AskPattern.<ServerNode.Message, ServerNode.QueuePositions>ask(
-                            serverNode, ServerNode.GetQueuePositions::new, QUEUE_POSITIONS_TIMEOUT, system.scheduler())
+                            serverNode,
+                            ServerNode.GetQueuePositions::new,
+                            QUEUE_POSITIONS_TIMEOUT,
+                            system.scheduler())
                     .thenApply(ServerNode.QueuePositions::byVm);
         }
     }
@@ -62,13 +68,15 @@ public final class ServerQueryHandler {
     public sealed interface Response {}
 
     /** Checks whether a VM can run on this server. */
-    public record CheckEligibility(VmSpec spec, ActorRef<EligibilityReport> replyTo) implements ServerNode.Query {
+    public record CheckEligibility(VmSpec spec, ActorRef<EligibilityReport> replyTo)
+            implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
             context.inspector()
                     .eligibilityOf(spec)
                     .exceptionally(failure ->
-                            new EligibilityReport(List.of(String.valueOf(failure)), List.of(), Map.of()))
+                            new EligibilityReport(
+                                    List.of(String.valueOf(failure)), List.of(), Map.of()))
                     .thenAccept(replyTo::tell);
         }
     }
@@ -77,7 +85,9 @@ public final class ServerQueryHandler {
     public record ListDisks(ActorRef<DisksListed> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
-            context.inspector().diskFiles().thenAccept(files -> replyTo.tell(new DisksListed(files)));
+            context.inspector()
+                    .diskFiles()
+                    .thenAccept(files -> replyTo.tell(new DisksListed(files)));
         }
     }
 
@@ -90,18 +100,21 @@ public final class ServerQueryHandler {
         public void handle(QueryContext context) {
             context.inspector()
                     .remove(file)
-                    .handle((_, failure) -> Optional.ofNullable(failure).map(ServerQueryHandler::errorMessage))
+                    .handle((_, failure) ->
+                            Optional.ofNullable(failure).map(ServerQueryHandler::errorMessage))
                     .thenAccept(refusal -> replyTo.tell(new RemovalResult(refusal)));
         }
     }
 
     /**
      * The outcome of removing a disk file or a backup.
+     *
      * @param refusal the reason for a failure, or empty on success
      */
     public record RemovalResult(Optional<String> refusal) implements Response {}
 
-    public record GetLockstepStatistics(VmName vm, ActorRef<LockstepStatisticsResponse> replyTo) implements ServerNode.Query {
+    public record GetLockstepStatistics(VmName vm, ActorRef<LockstepStatisticsResponse> replyTo)
+            implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
             replyTo.tell(
@@ -114,12 +127,15 @@ public final class ServerQueryHandler {
 
     /**
      * The overhead of running a VM in lockstep on two servers.
+     *
      * @param statistics empty if this server is not the VM's primary or has no measurement yet
      */
-    public record LockstepStatisticsResponse(@WireName("figures") Optional<LockstepStatistics> statistics) implements Response {}
+    public record LockstepStatisticsResponse(
+            @WireName("figures") Optional<LockstepStatistics> statistics) implements Response {}
 
     /** See {@link ServerInspector#clockLag}. */
-    public record GetClockLag(VmName vm, ActorRef<ClockLagResponse> replyTo) implements ServerNode.Query {
+    public record GetClockLag(VmName vm, ActorRef<ClockLagResponse> replyTo)
+            implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
             replyTo.tell(new ClockLagResponse(context.inspector().clockLag(vm)));
@@ -142,7 +158,8 @@ public final class ServerQueryHandler {
 
     public record ConsoleRead(Optional<ConsoleLog> log) implements Response {}
 
-    public record OpenGuestEndpoint(VmName vm, @WireName("door") GuestEndpoint endpoint, ActorRef<ChannelOpened> replyTo)
+    public record OpenGuestEndpoint(
+            VmName vm, @WireName("door") GuestEndpoint endpoint, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -151,12 +168,16 @@ public final class ServerQueryHandler {
     }
 
     /** The form of {@link StartBackup} that is used before cluster version 3. */
-    public record StartLegacyBackup(RunRight replica, @WireName("order") BackupParameters parameters, ActorRef<ChannelOpened> replyTo)
+    public record StartLegacyBackup(
+            RunRight replica,
+            @WireName("order") BackupParameters parameters,
+            ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
             new StartBackup(
-                            new BackupJob(parameters, new BackupJob.InUse(replica), Optional.empty()),
+                            new BackupJob(
+                                    parameters, new BackupJob.InUse(replica), Optional.empty()),
                             replyTo)
                     .handle(context);
         }
@@ -173,7 +194,10 @@ public final class ServerQueryHandler {
 
     /** See {@link BackupStore#list}. */
     public record ListBackups(
-            VmName vm, @WireName("vmId") String vmIds, List<String> targets, ActorRef<BackupsListed> replyTo)
+            VmName vm,
+            @WireName("vmId") String vmIds,
+            List<String> targets,
+            ActorRef<BackupsListed> replyTo)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -187,7 +211,8 @@ public final class ServerQueryHandler {
     public record BackupsListed(List<ListedBackup> backups) implements Response {}
 
     /** See {@link BackupStore#verify}. */
-    public record VerifyBackup(@WireName("folder") String directory, ActorRef<ChannelOpened> replyTo)
+    public record VerifyBackup(
+            @WireName("folder") String directory, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -196,14 +221,16 @@ public final class ServerQueryHandler {
     }
 
     /** See {@link BackupStore#remove}. */
-    public record RemoveBackup(@WireName("folder") String directory, ActorRef<RemovalResult> replyTo)
+    public record RemoveBackup(
+            @WireName("folder") String directory, ActorRef<RemovalResult> replyTo)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
             context.inspector()
                     .backups()
                     .remove(directory)
-                    .handle((_, failure) -> Optional.ofNullable(failure).map(ServerQueryHandler::errorMessage))
+                    .handle((_, failure) ->
+                            Optional.ofNullable(failure).map(ServerQueryHandler::errorMessage))
                     .thenAccept(refusal -> replyTo.tell(new RemovalResult(refusal)));
         }
     }
@@ -229,16 +256,21 @@ public final class ServerQueryHandler {
         public void handle(QueryContext context) {
             replyTo.tell(
                     new StorageStatusResponse(
-                            context.inspector().hasRunningDiskJob(vm), context.inspector().loadHistory().diskFreeBytes()));
+                            context.inspector().hasRunningDiskJob(vm),
+                            context.inspector().loadHistory().diskFreeBytes()));
         }
     }
 
-    public record StorageStatusResponse(@WireName("isSaving") boolean hasRunningDiskJob, Optional<Long> freeBytes) implements Response {}
+    public record StorageStatusResponse(
+            @WireName("isSaving") boolean hasRunningDiskJob, Optional<Long> freeBytes)
+            implements Response {}
 
     public record ListBridges(ActorRef<BridgesListed> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
-            context.inspector().bridges().thenAccept(names -> replyTo.tell(new BridgesListed(names)));
+            context.inspector()
+                    .bridges()
+                    .thenAccept(names -> replyTo.tell(new BridgesListed(names)));
         }
     }
 
@@ -263,10 +295,12 @@ public final class ServerQueryHandler {
 
     /**
      * The status of each image.
+     *
      * @param problems a description of each image's problem, keyed by {@link
-     * ClusterImage#reference}; an empty string means that the image is complete
+     *     ClusterImage#reference}; an empty string means that the image is complete
      */
-    public record ImagesListed(@WireName("lacking") Map<String, String> problems) implements Response {}
+    public record ImagesListed(@WireName("lacking") Map<String, String> problems)
+            implements Response {}
 
     /** Opens a complete local image for transfer to another server. */
     public record OpenImage(ClusterImage image, ActorRef<ChannelOpened> replyTo)
@@ -278,14 +312,19 @@ public final class ServerQueryHandler {
     }
 
     private static void replyWithChannel(
-            CompletionStage<GuestChannel> pendingChannel, ActorRef<ChannelOpened> replyTo, QueryContext context) {
-        pendingChannel.thenApply(channel -> GuestStreams.publish(channel, context.system()))
-                .exceptionally(failure -> new ChannelOpened(Optional.of(errorMessage(failure)), "", ""))
+            CompletionStage<GuestChannel> pendingChannel,
+            ActorRef<ChannelOpened> replyTo,
+            QueryContext context) {
+        pendingChannel
+                .thenApply(channel -> GuestStreams.publish(channel, context.system()))
+                .exceptionally(
+                        failure -> new ChannelOpened(Optional.of(errorMessage(failure)), "", ""))
                 .thenAccept(replyTo::tell);
     }
 
     /**
      * The outcome of opening a channel.
+     *
      * @param refusal the reason for a failure, or empty on success
      * @param fromGuest the serialized source ref for the channel's output
      * @param toGuest the serialized sink ref for the channel's input
@@ -297,17 +336,22 @@ public final class ServerQueryHandler {
      * Requests estimates for the VMs that are queued to start here or are syncing to another
      * server.
      */
-    public record GetProgressEstimates(ActorRef<ProgressEstimatesResponse> replyTo) implements ServerNode.Query {
+    public record GetProgressEstimates(ActorRef<ProgressEstimatesResponse> replyTo)
+            implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
             context.queuePositions()
                     .thenAccept(positions ->
                             replyTo.tell(
-                                    new ProgressEstimatesResponse(new ProgressEstimates(positions, context.inspector().remainingSyncTimes()))));
+                                    new ProgressEstimatesResponse(
+                                            new ProgressEstimates(
+                                                    positions,
+                                                    context.inspector().remainingSyncTimes()))));
         }
     }
 
-    public record ProgressEstimatesResponse(@WireName("outlook") ProgressEstimates estimates) implements Response {}
+    public record ProgressEstimatesResponse(@WireName("outlook") ProgressEstimates estimates)
+            implements Response {}
 
     public record ListTransfers(ActorRef<TransfersListed> replyTo) implements ServerNode.Query {
         @Override
@@ -328,7 +372,8 @@ public final class ServerQueryHandler {
             ServerInspector inspector, ActorRef<ServerNode.Message> serverNode) {
         return Behaviors.supervise(
                         Behaviors.<ServerNode.Query>setup(context -> {
-                            var queryContext = new QueryContext(inspector, serverNode, context.getSystem());
+                            var queryContext =
+                                    new QueryContext(inspector, serverNode, context.getSystem());
                             return Behaviors.receiveMessage(query -> {
                                 query.handle(queryContext);
                                 return Behaviors.same();

@@ -1,16 +1,16 @@
 package dev.belay.server;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Transition;
+import dev.belay.decision.server.Uplink;
 import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.UplinkFailoverCommand;
 import dev.belay.decision.server.UplinkFailoverInput;
-import dev.belay.decision.server.UplinkFailoverStateMachine;
 import dev.belay.decision.server.UplinkFailoverLoans;
 import dev.belay.decision.server.UplinkFailoverState;
-import dev.belay.decision.server.Uplink;
+import dev.belay.decision.server.UplinkFailoverStateMachine;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HashMap;
@@ -50,21 +50,29 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     /**
      * Sent every second by a server that needs to route its guest traffic through the receiver.
+     *
      * @param requireGateway whether the receiver must be able to reach the gateway in order to
-     * accept
+     *     accept
      */
-    public record RequestUplink(@WireName("detour") UplinkFailover failover, @WireName("ifHeard") boolean requireGateway) implements Message {}
+    public record RequestUplink(
+            @WireName("detour") UplinkFailover failover,
+            @WireName("ifHeard") boolean requireGateway)
+            implements Message {}
 
     /** The lending server has opened its end of the tunnel. */
     public record TunnelOpened(@WireName("detour") UplinkFailover failover) implements Message {}
 
     /** The lending server has rejected the request or stopped lending its uplink. */
-    public record UplinkRefused(@WireName("detour") UplinkFailover failover, @WireName("why") String reason) implements Message {}
+    public record UplinkRefused(
+            @WireName("detour") UplinkFailover failover, @WireName("why") String reason)
+            implements Message {}
 
     /** The borrowing server no longer needs the uplink. */
     public record UplinkReleased(@WireName("detour") UplinkFailover failover) implements Message {}
 
-    private record RecoveryFinished(List<UplinkFailover> existingFailovers, Optional<Throwable> failure) implements Message {}
+    private record RecoveryFinished(
+            List<UplinkFailover> existingFailovers, Optional<Throwable> failure)
+            implements Message {}
 
     private record Recover() implements Message {}
 
@@ -74,10 +82,11 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     /**
      * The collaborators and settings of the actor.
+     *
      * @param candidates supplies the servers that could lend an uplink, best first
      * @param sendToPeer sends a message to this actor on another server, without delivery guarantee
      * @param requiredHealthyPolls the number of healthy polls after which an uplink is trusted
-     * again
+     *     again
      */
     public record Dependencies(
             ServerName self,
@@ -100,12 +109,15 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private boolean recovered;
 
     public static Behavior<Message> create(Dependencies dependencies) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new UplinkFailoverActor(context, timers, dependencies)));
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(
+                        timers -> new UplinkFailoverActor(context, timers, dependencies)));
     }
 
     private UplinkFailoverActor(
-            ActorContext<Message> context, TimerScheduler<Message> timers, Dependencies dependencies) {
+            ActorContext<Message> context,
+            TimerScheduler<Message> timers,
+            Dependencies dependencies) {
         super(context);
         context.setLoggerName(UplinkFailoverActor.class);
         this.dependencies = dependencies;
@@ -133,15 +145,25 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
             case Recover() -> recover();
-            case RecoveryFinished(var existingFailovers, var failure) -> onRecoveryFinished(existingFailovers, failure);
+            case RecoveryFinished(var existingFailovers, var failure) ->
+                    onRecoveryFinished(existingFailovers, failure);
             case Poll(var periodic) when recovered -> pollBridges(periodic);
-            case RequestUplink(var failover, var requireGateway) when recovered && isLocal(failover.through()) ->
-                    applyLoanTransition(loans.onRequest(failover, requireGateway, dependencies.uplinks().inspect(failover.bridge())));
-            case UplinkReleased(var failover) when recovered -> applyLoanTransition(loans.onRelease(failover));
+            case RequestUplink(var failover, var requireGateway)
+                    when recovered && isLocal(failover.through()) ->
+                    applyLoanTransition(
+                            loans.onRequest(
+                                    failover,
+                                    requireGateway,
+                                    dependencies.uplinks().inspect(failover.bridge())));
+            case UplinkReleased(var failover) when recovered ->
+                    applyLoanTransition(loans.onRelease(failover));
             case TunnelOpened(var failover) when recovered && isLocal(failover.from()) ->
                     decide(failover.bridge(), new UplinkFailoverInput.Opened(failover));
-            case UplinkRefused(var failover, var reason) when recovered && isLocal(failover.from()) -> {
-                warnOnce(failover.through() + " refused uplink failover for " + failover.bridge(), reason);
+            case UplinkRefused(var failover, var reason)
+                    when recovered && isLocal(failover.from()) -> {
+                warnOnce(
+                        failover.through() + " refused uplink failover for " + failover.bridge(),
+                        reason);
                 decide(failover.bridge(), new UplinkFailoverInput.Refused(failover));
                 onUplinkPolled(dependencies.uplinks().inspect(failover.bridge()), false);
             }
@@ -170,19 +192,23 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
      * Resumes the failovers of an earlier node process, so that guests are unaffected by the
      * restart.
      */
-    private void onRecoveryFinished(List<UplinkFailover> existingFailovers, Optional<Throwable> failure) {
+    private void onRecoveryFinished(
+            List<UplinkFailover> existingFailovers, Optional<Throwable> failure) {
         if (failure.isPresent()) {
             getContext()
                     .getLog()
                     .error("could not check for active uplink failovers; retrying", failure.get());
-            getContext().scheduleOnce(dependencies.pollInterval(), getContext().getSelf(), new Recover());
+            getContext()
+                    .scheduleOnce(
+                            dependencies.pollInterval(), getContext().getSelf(), new Recover());
             return;
         }
         var recoveredLoans = new HashMap<UplinkFailover, Integer>();
         for (var failover : existingFailovers) {
             getContext().getLog().info("found {}", failover);
             if (isLocal(failover.from())) {
-                stateByBridge.put(failover.bridge(), new UplinkFailoverState.Rerouted(failover, 0, 0));
+                stateByBridge.put(
+                        failover.bridge(), new UplinkFailoverState.Rerouted(failover, 0, 0));
             } else {
                 recoveredLoans.put(failover, 0);
             }
@@ -223,7 +249,9 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                         uplink,
                         dependencies.self(),
                         // A healthy uplink needs no candidates.
-                        uplink.health() == Health.HEALTHY ? List.of() : dependencies.candidates().get(),
+                        uplink.health() == Health.HEALTHY
+                                ? List.of()
+                                : dependencies.candidates().get(),
                         random.nextInt(1, TUNNEL_ID_LIMIT),
                         periodic));
         applyLoanTransition(loans.onPoll(uplink, periodic));
@@ -231,7 +259,9 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     private void decide(String bridge, UplinkFailoverInput input) {
         var state = stateByBridge.getOrDefault(bridge, new UplinkFailoverState.Direct());
-        var transition = UplinkFailoverStateMachine.decide(state, input, dependencies.requiredHealthyPolls());
+        var transition =
+                UplinkFailoverStateMachine.decide(
+                        state, input, dependencies.requiredHealthyPolls());
         if (transition.state().getClass() != state.getClass()) {
             getContext().getLog().info("guests on {}: {} -> {}", bridge, state, transition.state());
         }
@@ -239,7 +269,8 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
         transition.commands().forEach(this::execute);
     }
 
-    private void applyLoanTransition(Transition<UplinkFailoverLoans, UplinkFailoverCommand> transition) {
+    private void applyLoanTransition(
+            Transition<UplinkFailoverLoans, UplinkFailoverCommand> transition) {
         loans = transition.state();
         transition.commands().forEach(this::execute);
     }
@@ -247,23 +278,38 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private void execute(UplinkFailoverCommand command) {
         switch (command) {
             case UplinkFailoverCommand.RequestUplink(var failover, var requireGateway) ->
-                    dependencies.sendToPeer().accept(failover.through(), new RequestUplink(failover, requireGateway));
+                    dependencies
+                            .sendToPeer()
+                            .accept(
+                                    failover.through(),
+                                    new RequestUplink(failover, requireGateway));
             case UplinkFailoverCommand.ReleaseUplink(var failover) ->
-                    dependencies.sendToPeer().accept(failover.through(), new UplinkReleased(failover));
+                    dependencies
+                            .sendToPeer()
+                            .accept(failover.through(), new UplinkReleased(failover));
             case UplinkFailoverCommand.Refuse(var failover, var reason) ->
-                    dependencies.sendToPeer().accept(failover.from(), new UplinkRefused(failover, reason));
-            case UplinkFailoverCommand.Prepare(var failover) -> reportIfFails(dependencies.uplinks().prepare(failover));
-            case UplinkFailoverCommand.RerouteGuests(var failover) -> reportIfFails(dependencies.uplinks().rerouteGuests(failover));
+                    dependencies
+                            .sendToPeer()
+                            .accept(failover.from(), new UplinkRefused(failover, reason));
+            case UplinkFailoverCommand.Prepare(var failover) ->
+                    reportIfFails(dependencies.uplinks().prepare(failover));
+            case UplinkFailoverCommand.RerouteGuests(var failover) ->
+                    reportIfFails(dependencies.uplinks().rerouteGuests(failover));
             case UplinkFailoverCommand.RestoreGuestRoute(var bridge) ->
                     reportIfFails(dependencies.uplinks().restoreGuestRoute(bridge));
-            case UplinkFailoverCommand.EndLoan(var failover) -> reportIfFails(dependencies.uplinks().endLoan(failover));
+            case UplinkFailoverCommand.EndLoan(var failover) ->
+                    reportIfFails(dependencies.uplinks().endLoan(failover));
             case UplinkFailoverCommand.Lend(var failover) ->
                     reportIfFails(
-                            dependencies.uplinks()
+                            dependencies
+                                    .uplinks()
                                     .lend(failover)
                                     .thenRun(() ->
-                                            dependencies.sendToPeer()
-                                                    .accept(failover.from(), new TunnelOpened(failover))));
+                                            dependencies
+                                                    .sendToPeer()
+                                                    .accept(
+                                                            failover.from(),
+                                                            new TunnelOpened(failover))));
         }
     }
 

@@ -1,7 +1,7 @@
 package dev.belay.server;
 
-import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.Uplink;
+import dev.belay.decision.server.UplinkFailover;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;

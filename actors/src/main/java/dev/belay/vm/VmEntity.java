@@ -1,23 +1,23 @@
 package dev.belay.vm;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Failover;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.entity.StateMachineEntity;
 import dev.belay.entity.Reply;
+import dev.belay.entity.StateMachineEntity;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
 import java.time.Duration;
 import java.time.Instant;
@@ -52,7 +52,8 @@ public final class VmEntity
             implements Message {}
 
     /** A request together with the identity of the requester. */
-    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
+    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request)
+            implements Message {}
 
     /** An input that needs no reply. It comes from a server or from a server's entity. */
     public record DeliverInput(VmInput input) implements Message {}
@@ -99,6 +100,7 @@ public final class VmEntity
 
     /**
      * Creates the entity's behavior.
+     *
      * @param shard passivates the entity while it is idle; the next message restarts it
      */
     public static Behavior<Message> create(
@@ -172,10 +174,13 @@ public final class VmEntity
     @Override
     protected Decision<VmEvent, VmAction> decide(VmState state, VmInput input) {
         var view = environment.view();
-        var decisionContext = new VmDecisionContext(Instant.now(), environment.self().value(), view, failoverSteps);
+        var decisionContext =
+                new VmDecisionContext(
+                        Instant.now(), environment.self().value(), view, failoverSteps);
         var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
-            lastNoOpTick = isNoOp(decision) ? Optional.of(new TickInputs(state, view)) : Optional.empty();
+            lastNoOpTick =
+                    isNoOp(decision) ? Optional.of(new TickInputs(state, view)) : Optional.empty();
         }
         return decision;
     }
@@ -250,7 +255,8 @@ public final class VmEntity
             case DeliverInput(var input) -> process(state, input);
             case TimerFired(var input) -> process(state, input);
             case Activate() -> Effect().none();
-            case GetState(var replyTo) -> Effect().none().thenRun(() -> replyTo.tell(new CurrentState(state)));
+            case GetState(var replyTo) ->
+                    Effect().none().thenRun(() -> replyTo.tell(new CurrentState(state)));
         };
     }
 
@@ -266,7 +272,9 @@ public final class VmEntity
             return Effect().none();
         }
         dispatchPending(state);
-        return lastNoOpTick.filter(inputs -> inputs.isUnchanged(state, environment.view())).isPresent()
+        return lastNoOpTick
+                        .filter(inputs -> inputs.isUnchanged(state, environment.view()))
+                        .isPresent()
                 ? Effect().none()
                 : process(state, tick);
     }
@@ -290,7 +298,8 @@ public final class VmEntity
                                         completeSwitchovers(
                                                 switchover ->
                                                         input.userRequested()
-                                                                && switchover.pair()
+                                                                && switchover
+                                                                        .pair()
                                                                         .primary()
                                                                         .equals(input.primary()),
                                                 switchover ->
@@ -300,10 +309,13 @@ public final class VmEntity
 
     @Override
     protected void onPersisted(VmState state) {
-        completeSwitchovers(switchover -> switchover.isDecided(state), switchover -> switchover.outcome(state));
+        completeSwitchovers(
+                switchover -> switchover.isDecided(state), switchover -> switchover.outcome(state));
     }
 
-    private void completeSwitchovers(Predicate<PendingSwitchover> filter, Function<PendingSwitchover, Reply<VmState>> replyFactory) {
+    private void completeSwitchovers(
+            Predicate<PendingSwitchover> filter,
+            Function<PendingSwitchover, Reply<VmState>> replyFactory) {
         pendingSwitchovers.removeIf(switchover -> {
             var matches = filter.test(switchover);
             if (matches) {
@@ -326,12 +338,27 @@ public final class VmEntity
             case VmAction.ScheduleStabilized(var delay, var epoch) ->
                     scheduleOnce(action, delay, new TimerFired(new VmInput.Stabilized(epoch)));
             case VmAction.ScheduleSyncTimeout(var timeout, var secondary) ->
-                    scheduleOnce(action, timeout, new TimerFired(new VmInput.SyncTimedOut(secondary)));
-            case VmAction.ScheduleHandOver(var timeout, var primary, var secondary, var userRequested) ->
-                    scheduleOnce(action, timeout, new TimerFired(new VmInput.HandOver(primary, secondary, userRequested)));
+                    scheduleOnce(
+                            action, timeout, new TimerFired(new VmInput.SyncTimedOut(secondary)));
+            case VmAction.ScheduleHandOver(
+                            var timeout,
+                            var primary,
+                            var secondary,
+                            var userRequested) ->
+                    scheduleOnce(
+                            action,
+                            timeout,
+                            new TimerFired(
+                                    new VmInput.HandOver(primary, secondary, userRequested)));
             case VmAction.SchedulePriorityTimeout(var timeout, var epoch) ->
-                    scheduleOnce(action, timeout, new TimerFired(new VmInput.PriorityWaitElapsed(epoch)));
-            case VmAction.Reserve _, VmAction.Release _, VmAction.CheckIncarnation _, VmAction.ReplicaCommand _ ->
+                    scheduleOnce(
+                            action,
+                            timeout,
+                            new TimerFired(new VmInput.PriorityWaitElapsed(epoch)));
+            case VmAction.Reserve _,
+                    VmAction.Release _,
+                    VmAction.CheckIncarnation _,
+                    VmAction.ReplicaCommand _ ->
                     environment.dispatch(name, action);
         }
     }

@@ -50,7 +50,8 @@ class BackupHistoryTest {
                         new BackupPlanEvent.BackupTried(
                                 CREATED_AT,
                                 Samples.SPEC.name(),
-                                new BackupAttempt(CREATED_AT, CREATED_AT, Optional.of("/b/old"), ""))));
+                                new BackupAttempt(
+                                        CREATED_AT, CREATED_AT, Optional.of("/b/old"), ""))));
         var original = context("/b", BackupOptions.DAILY);
         assertThat(original.recorded()).containsExactly("old");
         assertThat(context("/other", BackupOptions.DAILY).recorded()).isEmpty();

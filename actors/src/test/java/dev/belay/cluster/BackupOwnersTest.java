@@ -7,15 +7,15 @@ import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.List;
@@ -47,7 +47,9 @@ class BackupOwnersTest {
         createVm(spec);
         owners.apply(
                 new BackupPlanEvent.BackupsPlanned(
-                        EVENT_TIME, WEB, Optional.of(new BackupPlan.DailySchedule("/b", 1, 3, 0, "UTC"))));
+                        EVENT_TIME,
+                        WEB,
+                        Optional.of(new BackupPlan.DailySchedule("/b", 1, 3, 0, "UTC"))));
         owners.apply(
                 new BackupPlanEvent.BackupStored(
                         EVENT_TIME,
@@ -57,7 +59,8 @@ class BackupOwnersTest {
     }
 
     private void assertOwnershipKept() {
-        assertThat(owners.ownersWithBackups()).containsExactly(owners.findByName(WEB).orElseThrow());
+        assertThat(owners.ownersWithBackups())
+                .containsExactly(owners.findByName(WEB).orElseThrow());
         assertThat(owners.ownersWithBackups().getFirst().deletedAt()).isEmpty();
         assertThat(owners.hasInheritedSchedule(WEB)).isFalse();
     }
@@ -74,7 +77,10 @@ class BackupOwnersTest {
         assertThat(owners.findByName(WEB).orElseThrow().backups()).isEmpty();
         assertThat(owners.ownersWithBackups().getFirst().deletedAt()).isPresent();
         assertThat(owners.hasInheritedSchedule(WEB)).isTrue();
-        assertThat(history.contextFor(sameNameVm, "/b/web-2", BackupOptions.DAILY).orElseThrow().images())
+        assertThat(
+                        history.contextFor(sameNameVm, "/b/web-2", BackupOptions.DAILY)
+                                .orElseThrow()
+                                .images())
                 .isEmpty();
     }
 
@@ -90,7 +96,12 @@ class BackupOwnersTest {
     void vmThatInheritsDisksKeepsBackups() {
         backUpAndDelete(SPEC);
         createVm(SPEC);
-        var disks = new OrphanedDisks(List.of(ROOT), Set.of(), DiskHistory.HAS_RUN.ownedEpochs(new Epoch(2)), false);
+        var disks =
+                new OrphanedDisks(
+                        List.of(ROOT),
+                        Set.of(),
+                        DiskHistory.HAS_RUN.ownedEpochs(new Epoch(2)),
+                        false);
         owners.apply(SPEC, new VmEvent.DisksInherited(EVENT_TIME, disks, Optional.empty()));
 
         assertOwnershipKept();
@@ -99,7 +110,9 @@ class BackupOwnersTest {
     @Test
     void libvirtDomainKeepsBackupsWhenAdoptedAgain() {
         var adopted =
-                SPEC.withAdopted(Optional.of(new AdoptedDomain(AdoptedDomain.Driver.QEMU, "web", "id", "", 0)));
+                SPEC.withAdopted(
+                        Optional.of(
+                                new AdoptedDomain(AdoptedDomain.Driver.QEMU, "web", "id", "", 0)));
         backUpAndDelete(adopted);
         createVm(adopted);
 

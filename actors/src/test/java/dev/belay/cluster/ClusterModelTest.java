@@ -42,7 +42,10 @@ class ClusterModelTest {
         @Override
         public CompletionStage<List<Entry>> read(long from, int max) {
             return CompletableFuture.completedFuture(
-                    entries.stream().filter(entry -> entry.offset() >= from).limit(maxPageSize).toList());
+                    entries.stream()
+                            .filter(entry -> entry.offset() >= from)
+                            .limit(maxPageSize)
+                            .toList());
         }
 
         @Override
@@ -147,8 +150,10 @@ class ClusterModelTest {
             model.updateReachability(alpha, alpha);
             feed.append(disarmedEvent(2));
 
-            await().atMost(Duration.ofSeconds(60)).until(() -> countdown.remainingTime(2).isPresent());
-            assertThat(countdown.remainingTime(2).orElseThrow()).isBetween(DISARM_DURATION.minusMinutes(1), DISARM_DURATION);
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() -> countdown.remainingTime(2).isPresent());
+            assertThat(countdown.remainingTime(2).orElseThrow())
+                    .isBetween(DISARM_DURATION.minusMinutes(1), DISARM_DURATION);
         }
     }
 }

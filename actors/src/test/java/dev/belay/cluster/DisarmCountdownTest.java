@@ -39,7 +39,8 @@ class DisarmCountdownTest {
     void leavesPeriodUnchangedWhenClocksAgree() {
         countdown.start(1, DISARM_DURATION);
 
-        assertThat(countdown.toLocalClock(1, periodStartingAt(NOW))).isEqualTo(periodStartingAt(NOW));
+        assertThat(countdown.toLocalClock(1, periodStartingAt(NOW)))
+                .isEqualTo(periodStartingAt(NOW));
     }
 
     @Test

@@ -24,7 +24,8 @@ class PartitionViewTest {
     private static Reachability unreachable(UniqueAddress... observersAndSubjects) {
         var reachability = Reachability.empty();
         for (int i = 0; i < observersAndSubjects.length; i += 2) {
-            reachability = reachability.unreachable(observersAndSubjects[i], observersAndSubjects[i + 1]);
+            reachability =
+                    reachability.unreachable(observersAndSubjects[i], observersAndSubjects[i + 1]);
         }
         return reachability;
     }
@@ -34,14 +35,20 @@ class PartitionViewTest {
         var brokenLink = unreachable(ALPHA, BRAVO, BRAVO, ALPHA);
         for (var self : VOTERS) {
             var view = new PartitionView(self, VOTERS, VOTERS, brokenLink);
-            assertThat(view.isReachedByMajoritySide(ALPHA)).as("alpha as seen from %s", self).isTrue();
-            assertThat(view.isReachedByMajoritySide(BRAVO)).as("bravo as seen from %s", self).isTrue();
+            assertThat(view.isReachedByMajoritySide(ALPHA))
+                    .as("alpha as seen from %s", self)
+                    .isTrue();
+            assertThat(view.isReachedByMajoritySide(BRAVO))
+                    .as("bravo as seen from %s", self)
+                    .isTrue();
         }
     }
 
     @Test
     void majorityDoesNotReachIsolatedNode() {
-        var view = new PartitionView(WITNESS, VOTERS, VOTERS, unreachable(WITNESS, ALPHA, BRAVO, ALPHA));
+        var view =
+                new PartitionView(
+                        WITNESS, VOTERS, VOTERS, unreachable(WITNESS, ALPHA, BRAVO, ALPHA));
         assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
         assertThat(view.isReachedByMajoritySide(BRAVO)).isTrue();
     }
@@ -51,7 +58,10 @@ class PartitionViewTest {
     void ignoresObservationsMadeByIsolatedNode() {
         var view =
                 new PartitionView(
-                        WITNESS, VOTERS, VOTERS, unreachable(ALPHA, BRAVO, WITNESS, ALPHA, BRAVO, ALPHA));
+                        WITNESS,
+                        VOTERS,
+                        VOTERS,
+                        unreachable(ALPHA, BRAVO, WITNESS, ALPHA, BRAVO, ALPHA));
         assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
     }
 
@@ -61,7 +71,10 @@ class PartitionViewTest {
                 unreachable(
                         ALPHA, BRAVO, ALPHA, WITNESS, CHARLIE, BRAVO, CHARLIE, WITNESS, BRAVO,
                         ALPHA);
-        assertThat(new PartitionView(CHARLIE, FOUR_NODES, VOTERS, split).isReachedByMajoritySide(ALPHA)).isFalse();
+        assertThat(
+                        new PartitionView(CHARLIE, FOUR_NODES, VOTERS, split)
+                                .isReachedByMajoritySide(ALPHA))
+                .isFalse();
     }
 
     /**
@@ -86,7 +99,8 @@ class PartitionViewTest {
 
     @Test
     void isolatedNodeConsidersNoNodeReachedByMajority() {
-        var view = new PartitionView(ALPHA, VOTERS, VOTERS, unreachable(ALPHA, BRAVO, ALPHA, WITNESS));
+        var view =
+                new PartitionView(ALPHA, VOTERS, VOTERS, unreachable(ALPHA, BRAVO, ALPHA, WITNESS));
         assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
         assertThat(view.isReachedByMajoritySide(BRAVO)).isFalse();
     }

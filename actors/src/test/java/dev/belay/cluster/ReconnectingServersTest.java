@@ -81,7 +81,11 @@ class ReconnectingServersTest {
     }
 
     private void probeSucceeds(String runId, int second) {
-        servers.onProbeResult(ALPHA_ADDRESS, ConnectResult.ANSWERED, Optional.of(runId), Duration.ofSeconds(second));
+        servers.onProbeResult(
+                ALPHA_ADDRESS,
+                ConnectResult.ANSWERED,
+                Optional.of(runId),
+                Duration.ofSeconds(second));
     }
 
     private void probeFails(ConnectResult result, int second) {

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
-import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import java.util.List;
@@ -22,7 +22,9 @@ class CorruptHistoryTest {
     @Test
     void rejectsEventForNonexistentVm() {
         assertThatIllegalStateException()
-                .isThrownBy(() -> VmEventHandler.apply(VmEventHandler.INITIAL_STATE, new VmEvent.VmStopped(AT)))
+                .isThrownBy(() ->
+                        VmEventHandler.apply(
+                                VmEventHandler.INITIAL_STATE, new VmEvent.VmStopped(AT)))
                 .withMessageContaining("VmStopped");
     }
 

@@ -2,9 +2,9 @@ package dev.belay.decision;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.model.ServerName;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.CpuLevel;
-import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -21,12 +21,15 @@ class CpuIdentityTest {
 
     @Test
     void describesEachDifference() {
-        assertThat(differenceFromIntel(INTEL_CPU.replace("GenuineIntel", "AuthenticAMD")).orElseThrow())
+        assertThat(
+                        differenceFromIntel(INTEL_CPU.replace("GenuineIntel", "AuthenticAMD"))
+                                .orElseThrow())
                 .contains("AuthenticAMD but alpha has GenuineIntel");
         assertThat(differenceFromIntel(INTEL_CPU.replace("hle", "avx512f hle")).orElseThrow())
                 .contains("avx512f")
                 .doesNotContain("hle");
-        assertThat(differenceFromIntel(INTEL_CPU.replace("; missing hle", "")).orElseThrow()).contains("hle");
+        assertThat(differenceFromIntel(INTEL_CPU.replace("; missing hle", "")).orElseThrow())
+                .contains("hle");
         assertThat(differenceFromIntel(INTEL_CPU.replace("2400000", "2400601")).orElseThrow())
                 .contains("2400601 kHz", "tsc-frequency");
     }
@@ -49,7 +52,8 @@ class CpuIdentityTest {
         assertThat(CpuIdentity.commonLevel(List.of(v3, v3))).contains(CpuLevel.V3);
         assertThat(CpuIdentity.commonLevel(List.of(v2, v3))).contains(CpuLevel.V2);
         assertThat(CpuIdentity.commonLevel(List.of(v3, Optional.empty()))).contains(CpuLevel.V2);
-        assertThat(CpuIdentity.commonLevel(List.of(v3, amdServer("default", "; host 3")))).isEmpty();
+        assertThat(CpuIdentity.commonLevel(List.of(v3, amdServer("default", "; host 3"))))
+                .isEmpty();
         assertThat(
                         CpuIdentity.commonLevel(
                                 List.of(v3, amdServer("EPYC", "; level x86-64-v3; host 1"))))
@@ -68,7 +72,10 @@ class CpuIdentityTest {
                 .contains("x86-64-v3");
         assertThat(v3Cpu.differenceFrom(v2Cpu, alpha, "host").orElseThrow())
                 .contains("identical CPUs");
-        assertThat(CpuIdentity.parse(INTEL_CPU).differenceFrom(v3Cpu, alpha, "x86-64-v2").orElseThrow())
+        assertThat(
+                        CpuIdentity.parse(INTEL_CPU)
+                                .differenceFrom(v3Cpu, alpha, "x86-64-v2")
+                                .orElseThrow())
                 .contains("vendor");
     }
 

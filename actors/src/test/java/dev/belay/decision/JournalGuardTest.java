@@ -1,12 +1,12 @@
 package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.server.ServerEvent;
@@ -29,8 +29,10 @@ class JournalGuardTest {
 
     @Test
     void grantIsGuardedByTargetIncarnation() {
-        assertThat(new VmEvent.RunRightGranted(AT, ALPHA_REPLICA).guards()).containsExactly(ALPHA_GUARD);
-        assertThat(new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA).guards()).containsExactly(BETA_GUARD);
+        assertThat(new VmEvent.RunRightGranted(AT, ALPHA_REPLICA).guards())
+                .containsExactly(ALPHA_GUARD);
+        assertThat(new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA).guards())
+                .containsExactly(BETA_GUARD);
         assertThat(new VmEvent.LockstepReached(AT, ALPHA_REPLICA, BETA_REPLICA).guards())
                 .containsExactly(ALPHA_GUARD, BETA_GUARD);
         assertThat(new VmEvent.SoloGranted(AT, BETA_REPLICA, ALPHA_REPLICA, "reason").guards())
@@ -54,11 +56,18 @@ class JournalGuardTest {
         assertTargets(
                 BETA_REPLICA,
                 new VmAction.PrepareSecondary(
-                        BETA_REPLICA, ALPHA_REPLICA, PairPurpose.LOCKSTEP, Samples.PAIR_SPEC, DiskHistory.NONE));
+                        BETA_REPLICA,
+                        ALPHA_REPLICA,
+                        PairPurpose.LOCKSTEP,
+                        Samples.PAIR_SPEC,
+                        DiskHistory.NONE));
         assertTargets(BETA_REPLICA, new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
-        assertTargets(ALPHA_REPLICA, new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, Samples.PAIR_ADDRESS));
+        assertTargets(
+                ALPHA_REPLICA,
+                new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, Samples.PAIR_ADDRESS));
         assertTargets(BETA_REPLICA, new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
-        assertTargets(ALPHA_REPLICA, new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, true));
+        assertTargets(
+                ALPHA_REPLICA, new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, true));
         assertTargets(ALPHA_REPLICA, new VmAction.SetIsos(ALPHA_REPLICA, List.of()));
     }
 }

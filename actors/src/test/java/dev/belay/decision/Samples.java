@@ -12,17 +12,17 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.Placement;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
@@ -60,7 +60,8 @@ public final class Samples {
 
     public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);
     public static final PairAddress TARGET_ADDRESS = PairAddress.forMigration("10.0.0.2", 1, 2);
-    public static final FencingProof PROOF = new FencingProof(FencingProof.Kind.LEASE, "waited", AT);
+    public static final FencingProof PROOF =
+            new FencingProof(FencingProof.Kind.LEASE, "waited", AT);
 
     public static final QemuInfo QEMU =
             new QemuInfo("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
@@ -72,15 +73,20 @@ public final class Samples {
                     Component.Kind.UPLINK, "br0", Component.Health.FAILED, "eth0 has no carrier");
 
     /** Both servers are up. Alpha has more free memory, so placement prefers it. */
-    public static final VmDecisionContext BOTH_UP = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096));
+    public static final VmDecisionContext BOTH_UP =
+            context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096));
 
-    public static final VmDecisionContext ONLY_BETA_UP = context(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
+    public static final VmDecisionContext ONLY_BETA_UP =
+            context(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
     public static final VmDecisionContext NO_SERVERS = context();
     public static final DisarmPeriod DISARM_PERIOD =
             new DisarmPeriod(AT, Duration.ofMinutes(30), "ada", "new switch");
 
     public static final VmDecisionContext FAILOVER_DISARMED =
-            withView(BOTH_UP, new ClusterView(BOTH_UP.view().servers(), Optional.of(DISARM_PERIOD), List.of()));
+            withView(
+                    BOTH_UP,
+                    new ClusterView(
+                            BOTH_UP.view().servers(), Optional.of(DISARM_PERIOD), List.of()));
 
     /** Only beta is up, and a higher-priority VM claims all of its free memory. */
     public static final VmDecisionContext BETA_MEMORY_CLAIMED =
@@ -146,7 +152,10 @@ public final class Samples {
 
     /** Returns a VM at level SYSTEM that has run on alpha. */
     public static Vm lockstepVm() {
-        return Vm.create(PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE).with(E7).withRunRecorded().withUpToDateDisksOn(ALPHA);
+        return Vm.create(PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                .with(E7)
+                .withRunRecorded()
+                .withUpToDateDisksOn(ALPHA);
     }
 
     /** Returns a VM at level RESTART that has a mirrored disk and has run on alpha. */
@@ -156,7 +165,8 @@ public final class Samples {
 
     /** Returns a VM in the middle of its first failover. */
     public static Vm vmInFailover() {
-        return enabledVm().withFailover(
+        return enabledVm()
+                .withFailover(
                         new Failover(
                                 1,
                                 "server alpha is down",
@@ -208,7 +218,8 @@ public final class Samples {
     }
 
     /** Returns a server that has free memory but does not respond. */
-    public static ServerView unreachableServer(ServerName name, Incarnation incarnation, boolean fencingSuspended) {
+    public static ServerView unreachableServer(
+            ServerName name, Incarnation incarnation, boolean fencingSuspended) {
         return new ServerView(
                 name,
                 incarnation,

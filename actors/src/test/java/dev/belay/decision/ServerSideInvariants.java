@@ -4,15 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.replica.ReplicaCommand;
 import dev.belay.decision.replica.ReplicaContext;
-import dev.belay.decision.replica.ReplicaPairing;
 import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.decision.replica.ReplicaPairing;
 import dev.belay.decision.replica.ReplicaState;
+import dev.belay.decision.replica.ReplicaState.Absent;
 import dev.belay.decision.replica.ReplicaState.CleaningUp;
-import dev.belay.decision.replica.ReplicaState.Terminated;
+import dev.belay.decision.replica.ReplicaState.Running;
 import dev.belay.decision.replica.ReplicaState.Starting;
 import dev.belay.decision.replica.ReplicaState.Stopping;
-import dev.belay.decision.replica.ReplicaState.Absent;
-import dev.belay.decision.replica.ReplicaState.Running;
+import dev.belay.decision.replica.ReplicaState.Terminated;
 import dev.belay.decision.server.IncarnationCommand;
 import dev.belay.decision.server.IncarnationInput;
 import dev.belay.decision.server.IncarnationState;
@@ -38,13 +38,17 @@ public final class ServerSideInvariants {
             Transition<ReplicaState, ReplicaCommand> transition) {
         var description = "%s on %s -> %s".formatted(input, before, transition);
         var after = transition.state();
-        assertThat(before.epochFloor().isAfter(after.epochFloor())).as("epoch floor decreased: " + description).isFalse();
+        assertThat(before.epochFloor().isAfter(after.epochFloor()))
+                .as("epoch floor decreased: " + description)
+                .isFalse();
         var persisted = before.epochFloor();
         for (var command : transition.commands()) {
             switch (command) {
                 case ReplicaCommand.PersistEpochFloor(var floor) -> persisted = floor;
                 case ReplicaCommand.Launch(var runRight, _, _) -> {
-                    assertThat(receivedAction(input)).as(description).isInstanceOf(VmAction.StartReplica.class);
+                    assertThat(receivedAction(input))
+                            .as(description)
+                            .isInstanceOf(VmAction.StartReplica.class);
                     assertThat(runRight.epoch().isAfter(before.epochFloor()))
                             .as("epoch started twice: " + description)
                             .isTrue();
@@ -59,7 +63,8 @@ public final class ServerSideInvariants {
                     assertThat(
                                     before.phase() instanceof Running
                                             || (persisted.equals(runRight.epoch())
-                                                    && runRight.epoch().isAfter(before.epochFloor())))
+                                                    && runRight.epoch()
+                                                            .isAfter(before.epochFloor())))
                             .as("epoch started twice or before it was persisted: " + description)
                             .isTrue();
                 }
@@ -107,17 +112,23 @@ public final class ServerSideInvariants {
                                 .as(description)
                                 .isEqualTo(new VmAction.CheckDiskJob(job));
                 case ReplicaCommand.CancelCopy _ ->
-                        assertThat(receivedAction(input)).as(description).isInstanceOf(VmAction.StopReplica.class);
+                        assertThat(receivedAction(input))
+                                .as(description)
+                                .isInstanceOf(VmAction.StopReplica.class);
                 case ReplicaCommand.GrowDisks(var runRight, _) ->
                         assertThat(activeRunRight(before)).as(description).contains(runRight);
                 case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var requested) ->
                         assertThat(receivedAction(input))
                                 .as(description)
-                                .isEqualTo(new VmAction.ForceCheckpoint(runRight, secondary, requested));
+                                .isEqualTo(
+                                        new VmAction.ForceCheckpoint(
+                                                runRight, secondary, requested));
                 case ReplicaCommand.RecordLockstep(var runRight, var peer) -> {
                     assertThat(activeRunRight(before)).as(description).contains(runRight);
                     assertThat(before.activePair().filter(pair -> pair.peer().equals(peer)))
-                            .as("lockstep recorded with a replica that is not the peer: " + description)
+                            .as(
+                                    "lockstep recorded with a replica that is not the peer: "
+                                            + description)
                             .isPresent();
                 }
                 case ReplicaCommand.GoSolo(var runRight, var loser) -> {
@@ -148,7 +159,9 @@ public final class ServerSideInvariants {
                         checkReport(before, context, input, after, report, persisted);
             }
         }
-        assertThat(persisted).as("persisted epoch floor differs from the state: " + description).isEqualTo(after.epochFloor());
+        assertThat(persisted)
+                .as("persisted epoch floor differs from the state: " + description)
+                .isEqualTo(after.epochFloor());
     }
 
     private static void checkReport(
@@ -174,8 +187,12 @@ public final class ServerSideInvariants {
             return;
         }
         var runRight = terminatedReplica.get();
-        assertThat(runRight.epoch().isAfter(persistedFloor)).as("reported as terminated but could start again: " + description).isFalse();
-        assertThat(activeRunRight(after)).as("reported as terminated but may still run: " + description).isNotEqualTo(Optional.of(runRight));
+        assertThat(runRight.epoch().isAfter(persistedFloor))
+                .as("reported as terminated but could start again: " + description)
+                .isFalse();
+        assertThat(activeRunRight(after))
+                .as("reported as terminated but may still run: " + description)
+                .isNotEqualTo(Optional.of(runRight));
         if (report instanceof VmInput.ReplicaStartFailed) {
             boolean nothingRunning =
                     before.phase() instanceof Terminated
@@ -183,7 +200,9 @@ public final class ServerSideInvariants {
                             || (before.phase() instanceof Absent
                                     && isStart(receivedAction(input))
                                     && !context.hasValidLease());
-            assertThat(nothingRunning).as("start failure reported before cleanup: " + description).isTrue();
+            assertThat(nothingRunning)
+                    .as("start failure reported before cleanup: " + description)
+                    .isTrue();
         }
     }
 
@@ -192,7 +211,8 @@ public final class ServerSideInvariants {
     }
 
     private static boolean isStart(@Nullable VmAction action) {
-        return action instanceof VmAction.StartReplica || action instanceof VmAction.PrepareSecondary;
+        return action instanceof VmAction.StartReplica
+                || action instanceof VmAction.PrepareSecondary;
     }
 
     private static Optional<RunRight> activeRunRight(ReplicaState state) {
@@ -223,11 +243,16 @@ public final class ServerSideInvariants {
                     boolean isServing =
                             transition.state() instanceof IncarnationState.Serving s
                                     && s.lastIncarnation().equals(incarnation);
-                    assertThat(isServing || incarnation.equals(Incarnation.NONE)).as(description).isTrue();
+                    assertThat(isServing || incarnation.equals(Incarnation.NONE))
+                            .as(description)
+                            .isTrue();
                 }
                 case IncarnationCommand.Join(var incarnation, var cleanedUp) -> {
                     boolean persisted =
-                            lastPersist.filter(write -> write.cleanedUp() && write.incarnation().equals(incarnation))
+                            lastPersist
+                                    .filter(write ->
+                                            write.cleanedUp()
+                                                    && write.incarnation().equals(incarnation))
                                     .isPresent();
                     assertThat(!cleanedUp || persisted || isCleanedUp(before, incarnation))
                             .as("cleanup reported before it was persisted: " + description)
@@ -235,7 +260,11 @@ public final class ServerSideInvariants {
                 }
                 case IncarnationCommand.SignOff(var incarnation) -> {
                     boolean persisted =
-                            lastPersist.filter(write -> write.cleanedUp() && write.incarnation().equals(incarnation)).isPresent();
+                            lastPersist
+                                    .filter(write ->
+                                            write.cleanedUp()
+                                                    && write.incarnation().equals(incarnation))
+                                    .isPresent();
                     assertThat(persisted || isCleanedUp(before, incarnation))
                             .as("signed off before the cleanup was persisted: " + description)
                             .isTrue();
@@ -251,7 +280,8 @@ public final class ServerSideInvariants {
                     .as("serving before the incarnation was persisted: " + description)
                     .contains(new IncarnationCommand.Persist(serving.lastIncarnation(), false));
         }
-        if (isCleanedUp(transition.state(), transition.state().lastIncarnation()) && !isCleanedUp(before, transition.state().lastIncarnation())) {
+        if (isCleanedUp(transition.state(), transition.state().lastIncarnation())
+                && !isCleanedUp(before, transition.state().lastIncarnation())) {
             assertThat(input).as(description).isInstanceOf(IncarnationInput.CleanupCompleted.class);
         }
     }
@@ -260,14 +290,18 @@ public final class ServerSideInvariants {
      * Checks that a server accepts a command only for its current incarnation, and only while that
      * incarnation may run VMs. Stop commands are exempt.
      */
-    public static void check(IncarnationState state, VmAction.ReplicaCommand action, boolean accepted) {
+    public static void check(
+            IncarnationState state, VmAction.ReplicaCommand action, boolean accepted) {
         if (accepted && !(action instanceof VmAction.StopReplica)) {
             var description = "%s on %s".formatted(action, state);
-            assertThat(action.runRight().incarnation()).as(description).isEqualTo(state.lastIncarnation());
+            assertThat(action.runRight().incarnation())
+                    .as(description)
+                    .isEqualTo(state.lastIncarnation());
             assertThat(isCleanedUp(state, state.lastIncarnation())).as(description).isFalse();
             assertThat(state)
                     .as(description)
-                    .isInstanceOfAny(IncarnationState.Joining.class, IncarnationState.Serving.class);
+                    .isInstanceOfAny(
+                            IncarnationState.Joining.class, IncarnationState.Serving.class);
         }
     }
 
@@ -275,7 +309,8 @@ public final class ServerSideInvariants {
         return switch (state) {
             case IncarnationState.Reattaching(var current, var cleanedUp, _) ->
                     cleanedUp && current.equals(incarnation);
-            case IncarnationState.Joining(var current, var cleanedUp) -> cleanedUp && current.equals(incarnation);
+            case IncarnationState.Joining(var current, var cleanedUp) ->
+                    cleanedUp && current.equals(incarnation);
             case IncarnationState.Left(var current) -> current.equals(incarnation);
             case IncarnationState.Serving _,
                     IncarnationState.CleaningUp _,

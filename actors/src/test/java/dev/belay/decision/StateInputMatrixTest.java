@@ -1,16 +1,19 @@
 package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.BETA_MEMORY_CLAIMED;
-import static dev.belay.decision.Samples.FAILOVER_DISARMED;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E6;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
+import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
@@ -22,9 +25,6 @@ import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
 import static dev.belay.decision.Samples.PAIR_SPEC;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
@@ -38,16 +38,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerAction;
+import dev.belay.decision.server.ServerDecisionInvariants;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerStateMachineTest;
-import dev.belay.decision.server.ServerDecisionInvariants;
-import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
-import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.lifecycle.VmDecisionInvariants;
+import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
@@ -55,8 +55,8 @@ import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -72,8 +72,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  * refer to the VM's current replica; others have the wrong epoch, server or incarnation.
  */
 class StateInputMatrixTest {
-    private static final FailureHistory FAILED_TWICE = new FailureHistory(5, List.of(4L, 5L), false);
-    private static final FailureHistory QUARANTINED = new FailureHistory(5, List.of(3L, 4L, 5L), true);
+    private static final FailureHistory FAILED_TWICE =
+            new FailureHistory(5, List.of(4L, 5L), false);
+    private static final FailureHistory QUARANTINED =
+            new FailureHistory(5, List.of(3L, 4L, 5L), true);
     private static final Optional<ServerState.Maintenance> MAINTENANCE =
             Optional.of(new ServerState.Maintenance(AT, false));
     static final List<RunRight> RUN_RIGHTS =
@@ -116,7 +118,9 @@ class StateInputMatrixTest {
                     states.add(
                             new VmState.FailingOver(
                                     vmInFailover()
-                                            .withDesiredState(desired, flag && desired == DesiredState.STOPPED),
+                                            .withDesiredState(
+                                                    desired,
+                                                    flag && desired == DesiredState.STOPPED),
                                     ALPHA_REPLICA));
                 }
             }
@@ -136,23 +140,36 @@ class StateInputMatrixTest {
                         lockstepVm().withSecondarySearch(2, refusals),
                         lockstepVm().with(ProtectionLevel.RESTART),
                         lockstepVm().withDesiredState(DesiredState.STOPPED, false),
-                        lockstepVm().withTerminatingReplica(oldReplica).withDesiredState(DesiredState.STOPPED, true))) {
+                        lockstepVm()
+                                .withTerminatingReplica(oldReplica)
+                                .withDesiredState(DesiredState.STOPPED, true))) {
             if (vm.shouldRun()) {
                 states.add(new VmState.Waiting(vm, List.of()));
                 states.add(new VmState.Placing(vm, ALPHA, List.of()));
                 states.add(new VmState.Starting(vm, ALPHA_REPLICA));
-                states.add(new VmState.Starting(vm.withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA));
+                states.add(
+                        new VmState.Starting(vm.withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA));
                 states.add(new VmState.Running(vm, ALPHA_REPLICA));
                 states.add(new VmState.Pairing(vm, ALPHA_REPLICA, BETA, refusals));
                 states.add(new VmState.Pairing(vm, ALPHA_REPLICA, GAMMA, List.of()));
             } else {
                 states.add(new VmState.Stopped(vm));
             }
-            states.add(new VmState.Stopping(vm.withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, true, false));
+            states.add(
+                    new VmState.Stopping(
+                            vm.withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, true, false));
             var vmWithSecondary = vm.with(E8);
-            states.add(new VmState.Syncing(vmWithSecondary, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 40));
-            states.add(new VmState.Syncing(vmWithSecondary, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40));
-            var mirroredVm = vmWithSecondary.withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA).withSecondarySearch(1, List.of());
+            states.add(
+                    new VmState.Syncing(
+                            vmWithSecondary, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 40));
+            states.add(
+                    new VmState.Syncing(
+                            vmWithSecondary, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40));
+            var mirroredVm =
+                    vmWithSecondary
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA)
+                            .withSecondarySearch(1, List.of());
             if (vm.shouldRun()) {
                 states.add(new VmState.Running(mirroredVm, ALPHA_REPLICA));
                 states.add(new VmState.Running(mirroredVm.withFailures(2), ALPHA_REPLICA));
@@ -161,11 +178,20 @@ class StateInputMatrixTest {
             states.add(new VmState.Stopping(mirroredVm, ALPHA_REPLICA, true, true));
             states.add(
                     new VmState.Lockstep(
-                            vmWithSecondary.withUpToDateDisksOn(ALPHA, BETA).withSecondarySearch(1, List.of()), ALPHA_REPLICA, BETA_REPLICA));
-            states.add(new VmState.GoingSolo(vmWithSecondary.withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA, BETA_REPLICA));
+                            vmWithSecondary
+                                    .withUpToDateDisksOn(ALPHA, BETA)
+                                    .withSecondarySearch(1, List.of()),
+                            ALPHA_REPLICA,
+                            BETA_REPLICA));
             states.add(
                     new VmState.GoingSolo(
-                            vmWithSecondary.withUpToDateDisksOn(BETA)
+                            vmWithSecondary.withTerminatingReplica(BETA_REPLICA),
+                            ALPHA_REPLICA,
+                            BETA_REPLICA));
+            states.add(
+                    new VmState.GoingSolo(
+                            vmWithSecondary
+                                    .withUpToDateDisksOn(BETA)
                                     .withTerminatingReplica(ALPHA_REPLICA)
                                     .withFailover(vmInFailover().failover().orElseThrow()),
                             BETA_REPLICA,
@@ -182,7 +208,10 @@ class StateInputMatrixTest {
         inputs.add(new VmInput.ChangeSpec(PAIR_SPEC.withPriority(3)));
         inputs.add(
                 new VmInput.CreateWithDisks(
-                        PAIR_SPEC, true, Optional.empty(), new VmInput.AvailableDisks(WEB, List.of())));
+                        PAIR_SPEC,
+                        true,
+                        Optional.empty(),
+                        new VmInput.AvailableDisks(WEB, List.of())));
         for (var level : ProtectionLevel.values()) {
             inputs.add(new VmInput.SetProtectionLevel(level));
         }
@@ -283,7 +312,9 @@ class StateInputMatrixTest {
                             .as(description)
                             .isPositive();
                     if (!accepted.events().isEmpty()) {
-                        assertThat(applyEvents(state, accepted.events())).as(description).isNotEqualTo(state);
+                        assertThat(applyEvents(state, accepted.events()))
+                                .as(description)
+                                .isNotEqualTo(state);
                     }
                     VmDecisionInvariants.check(state, input, accepted);
                 }
@@ -305,7 +336,8 @@ class StateInputMatrixTest {
                 assertThat(VmPendingActions.pendingActions(state))
                         .contains(
                                 new VmAction.StopReplica(runRight, true),
-                                new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
+                                new VmAction.CheckIncarnation(
+                                        runRight.server(), runRight.incarnation()));
             }
         }
         RunRights.secondary(state)
@@ -363,8 +395,13 @@ class StateInputMatrixTest {
     }
 
     private static ServerInput.Join join(
-            String bootId, int memoryMiB, Incarnation incarnation, boolean cleanedUp, Optional<QemuInfo> qemu) {
-        return new ServerInput.Join(bootId, memoryMiB, incarnation, cleanedUp, Samples.LEASE_TERMS, qemu);
+            String bootId,
+            int memoryMiB,
+            Incarnation incarnation,
+            boolean cleanedUp,
+            Optional<QemuInfo> qemu) {
+        return new ServerInput.Join(
+                bootId, memoryMiB, incarnation, cleanedUp, Samples.LEASE_TERMS, qemu);
     }
 
     static List<ServerInput> serverInputs() {
@@ -442,8 +479,11 @@ class StateInputMatrixTest {
                                             2))));
             inputs.add(new ServerInput.Responded(incarnation));
             inputs.add(new ServerInput.SignedOff(incarnation));
-            inputs.add(new ServerInput.ComponentsReported(incarnation, List.of(Samples.NO_CARRIER)));
-            inputs.add(new ServerInput.MissingPrerequisitesReported(incarnation, Map.of(WEB, "no bridge")));
+            inputs.add(
+                    new ServerInput.ComponentsReported(incarnation, List.of(Samples.NO_CARRIER)));
+            inputs.add(
+                    new ServerInput.MissingPrerequisitesReported(
+                            incarnation, Map.of(WEB, "no bridge")));
             inputs.add(new ServerInput.QueryIncarnationStatus(WEB, incarnation));
         }
         for (var epoch : List.of(E6, E7, E8)) {

@@ -13,16 +13,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.server.ServerAction;
+import dev.belay.decision.server.ServerDecisionInvariants;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerStateMachine;
-import dev.belay.decision.server.ServerDecisionInvariants;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.lifecycle.VmDecisionInvariants;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -73,7 +73,9 @@ class WalkTest {
 
     static LongStream seeds() {
         var fixedSeed = Long.getLong("seed");
-        return fixedSeed != null ? LongStream.of(fixedSeed) : LongStream.range(0, BASIC_WALKS + SPEC_CHANGE_WALKS);
+        return fixedSeed != null
+                ? LongStream.of(fixedSeed)
+                : LongStream.range(0, BASIC_WALKS + SPEC_CHANGE_WALKS);
     }
 
     @ParameterizedTest(name = "seed={0}")
@@ -100,7 +102,8 @@ class WalkTest {
     void completesInterruptedRevertOrResize() {
         var transitions = new TreeSet<String>();
         // Only odd seeds create a VM with mirrored disks.
-        LongStream.range(0, DISK_CHANGE_WALKS).forEach(i -> walkVm(BASIC_WALKS + SPEC_CHANGE_WALKS + 2 * i + 1, transitions));
+        LongStream.range(0, DISK_CHANGE_WALKS)
+                .forEach(i -> walkVm(BASIC_WALKS + SPEC_CHANGE_WALKS + 2 * i + 1, transitions));
 
         assertThat(transitions.stream().filter(transition -> transition.contains("-VmReverted-")))
                 .containsExactly("Stopped -VmReverted-> Stopped");
@@ -117,7 +120,8 @@ class WalkTest {
                                 "GoingSolo",
                                 "Stopping",
                                 "FailingOver"))
-                .allMatch(state -> transitions.contains("%1$s -RevertRequested-> %1$s".formatted(state)));
+                .allMatch(state ->
+                        transitions.contains("%1$s -RevertRequested-> %1$s".formatted(state)));
     }
 
     @Test
@@ -127,13 +131,15 @@ class WalkTest {
                 .forEach(i -> walkVm(FIRST_DISK_JOB_SEED + 2 * i + 1, transitions));
 
         assertThat(List.of("Running", "Pairing", "Syncing", "Lockstep", "GoingSolo"))
-                .allMatch(state -> transitions.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
+                .allMatch(state ->
+                        transitions.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
     }
 
     private static VmInput randomDiskJobOrUndo(RandomGenerator random, VmState.Present state) {
         var vm = state.vm();
         if (state instanceof VmState.Stopped && !vm.diskHistory().orphanedDisks().isEmpty()) {
-            return new VmInput.UndoRevert(vm.spec(), vm.spec(), vm.diskHistory().orphanedDisks().getFirst());
+            return new VmInput.UndoRevert(
+                    vm.spec(), vm.spec(), vm.diskHistory().orphanedDisks().getFirst());
         }
         if (!vm.jobs().isEmpty()) {
             return random.nextBoolean()
@@ -145,17 +151,19 @@ class WalkTest {
                 .or(() -> RunRights.current(state))
                 // A job requires a replica that has finished starting.
                 .filter(_ -> !(state instanceof VmState.Starting))
-                .<VmInput>map(
-                        replica -> new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, replica, AT)))
+                .<VmInput>map(replica ->
+                        new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, replica, AT)))
                 .orElseGet(VmInput.Start::new);
     }
 
     private static VmInput randomDiskChange(RandomGenerator random, VmSpec spec) {
         var disk = spec.disks().getFirst();
         return random.nextBoolean()
-                ? new VmInput.ChangeSpec(spec.withDisks(List.of(disk.withSizeMiB(disk.sizeMiB() + 1))))
+                ? new VmInput.ChangeSpec(
+                        spec.withDisks(List.of(disk.withSizeMiB(disk.sizeMiB() + 1))))
                 : new VmInput.Revert(
-                        spec.withDisks(List.of(disk.withPath("/backup/" + random.nextInt(3)))), spec);
+                        spec.withDisks(List.of(disk.withPath("/backup/" + random.nextInt(3)))),
+                        spec);
     }
 
     @Test
@@ -218,10 +226,16 @@ class WalkTest {
                             transitions);
         }
         for (int step = 0; step < MAX_RECOVERY_STEPS && !hasConverged(state); step++) {
-            state = applyInput(state, Samples.BOTH_UP, nextHealthyInput(state), history, transitions);
+            state =
+                    applyInput(
+                            state, Samples.BOTH_UP, nextHealthyInput(state), history, transitions);
         }
-        assertThat(hasConverged(state)).as("converged after the recovery phase: %s", state).isTrue();
-        assertThat(applyEvents(VmEventHandler.INITIAL_STATE, history)).as("state after replaying all events").isEqualTo(state);
+        assertThat(hasConverged(state))
+                .as("converged after the recovery phase: %s", state)
+                .isTrue();
+        assertThat(applyEvents(VmEventHandler.INITIAL_STATE, history))
+                .as("state after replaying all events")
+                .isEqualTo(state);
     }
 
     private static VmState applyInput(
@@ -230,7 +244,8 @@ class WalkTest {
             VmInput input,
             List<VmEvent> history,
             TreeSet<String> transitions) {
-        if (!(VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted)) {
+        if (!(VmStateMachine.decide(state, context, input)
+                instanceof Accepted<VmEvent, VmAction> accepted)) {
             return state;
         }
         VmDecisionInvariants.check(state, input, accepted);
@@ -239,8 +254,11 @@ class WalkTest {
             transitions.add(
                     "%s -%s-> %s"
                             .formatted(
-                                    Samples.typeName(state), Samples.typeName(event), Samples.typeName(next)));
-            assertThat(VmStateMachine.lastEpoch(state).isAfter(VmStateMachine.lastEpoch(next))).isFalse();
+                                    Samples.typeName(state),
+                                    Samples.typeName(event),
+                                    Samples.typeName(next)));
+            assertThat(VmStateMachine.lastEpoch(state).isAfter(VmStateMachine.lastEpoch(next)))
+                    .isFalse();
             if (event instanceof VmEvent.PairGranted
                     && next instanceof VmState.Syncing syncing
                     && syncing.purpose() == PairPurpose.LOCKSTEP) {
@@ -249,7 +267,9 @@ class WalkTest {
                         .isEqualTo(dev.belay.model.spec.ProtectionLevel.SYSTEM);
             }
             if (event instanceof VmEvent.RunRightGranted) {
-                assertThat(VmStateMachine.vm(next).shouldRun()).as("VM started after %s, so its desired state must be RUNNING", input).isTrue();
+                assertThat(VmStateMachine.vm(next).shouldRun())
+                        .as("VM started after %s, so its desired state must be RUNNING", input)
+                        .isTrue();
             }
             state = next;
         }
@@ -266,7 +286,8 @@ class WalkTest {
         return switch (state) {
             case VmState.Absent _ -> true;
             case VmState.Stopped s ->
-                    s.vm().desired() == DesiredState.STOPPED && s.vm().terminatingReplicas().isEmpty();
+                    s.vm().desired() == DesiredState.STOPPED
+                            && s.vm().terminatingReplicas().isEmpty();
             case VmState.Running s ->
                     s.vm().desired() == DesiredState.RUNNING
                             && !s.vm().needsSecondServer()
@@ -280,7 +301,8 @@ class WalkTest {
 
     /** Returns the input that a healthy cluster would deliver next. */
     private static VmInput nextHealthyInput(VmState state) {
-        if (state instanceof VmState.Present present && !present.vm().terminatingReplicas().isEmpty()) {
+        if (state instanceof VmState.Present present
+                && !present.vm().terminatingReplicas().isEmpty()) {
             var runRight = present.vm().terminatingReplicas().getFirst();
             return state instanceof VmState.FailingOver
                     ? new VmInput.PeerVouchExpired(runRight)
@@ -297,7 +319,8 @@ class WalkTest {
         return switch (state) {
             case VmState.Absent _, VmState.Stopped _ -> new VmInput.Tick();
             case VmState.Running s when !isLive(s.runRight()) -> serverLost(s.runRight());
-            case VmState.Running s when s.vm().mirror().filter(mirror -> !isLive(mirror)).isPresent() ->
+            case VmState.Running s
+                    when s.vm().mirror().filter(mirror -> !isLive(mirror)).isPresent() ->
                     serverLost(s.vm().mirror().get());
             case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().shouldRun() ->
                     new VmInput.Tick();
@@ -327,7 +350,8 @@ class WalkTest {
             case VmState.Stopping s ->
                     new VmInput.ReplicaGone(s.runRight(), VmInput.Cause.STOPPED, "");
             case VmState.FailingOver s ->
-                    new VmInput.FenceProved(s.lostReplica().server(), s.lostReplica().incarnation(), PROOF);
+                    new VmInput.FenceProved(
+                            s.lostReplica().server(), s.lostReplica().incarnation(), PROOF);
             case VmState.BackingOff s -> new VmInput.BackOffElapsed(s.lastRunRight().epoch());
         };
     }
@@ -355,7 +379,11 @@ class WalkTest {
 
     /** Returns either the input that the state is waiting for, or a stale or unexpected input. */
     private static VmInput randomVmInput(RandomGenerator random, VmState state, VmSpec spec) {
-        var epoch = new Epoch(Math.max(0, VmStateMachine.lastEpoch(state).value() + random.nextInt(3) - 1));
+        var epoch =
+                new Epoch(
+                        Math.max(
+                                0,
+                                VmStateMachine.lastEpoch(state).value() + random.nextInt(3) - 1));
         var server = SERVERS.get(random.nextInt(2));
         var incarnation = new Incarnation(1 + random.nextInt(3));
         if (spec.isMirrored() && random.nextInt(3) == 0) {
@@ -404,9 +432,13 @@ class WalkTest {
     private static VmInput randomSpecChange(RandomGenerator random, VmState state, VmSpec spec) {
         if (state instanceof VmState.Present present) {
             var currentSpec = present.vm().spec();
-            int memoryMiB = random.nextBoolean() ? currentSpec.memoryMiB() : MEMORY_MIB * (1 + random.nextInt(2));
+            int memoryMiB =
+                    random.nextBoolean()
+                            ? currentSpec.memoryMiB()
+                            : MEMORY_MIB * (1 + random.nextInt(2));
             return new VmInput.ChangeSpec(
-                    currentSpec.withMemoryMiB(memoryMiB)
+                    currentSpec
+                            .withMemoryMiB(memoryMiB)
                             .withDisks(spec.disks())
                             .withPriority(random.nextInt(3)));
         }
@@ -425,11 +457,15 @@ class WalkTest {
         var primary =
                 RunRights.current(state)
                         .filter(_ -> random.nextInt(8) > 0)
-                        .orElse(new RunRight(WEB, VmStateMachine.lastEpoch(state), ALPHA, Samples.I2));
+                        .orElse(
+                                new RunRight(
+                                        WEB, VmStateMachine.lastEpoch(state), ALPHA, Samples.I2));
         var secondary =
                 RunRights.secondary(state)
                         .filter(_ -> random.nextInt(8) > 0)
-                        .orElse(new RunRight(WEB, VmStateMachine.lastEpoch(state), BETA, Samples.I1));
+                        .orElse(
+                                new RunRight(
+                                        WEB, VmStateMachine.lastEpoch(state), BETA, Samples.I1));
         if (primary.equals(secondary)) {
             return new VmInput.Tick();
         }
@@ -439,7 +475,8 @@ class WalkTest {
             case 14 -> new VmInput.SyncCompleted(primary, secondary, List.of());
             case 15 -> new VmInput.SyncTimedOut(secondary.epoch());
             case 0 -> new VmInput.SetProtectionLevel(dev.belay.model.spec.ProtectionLevel.RESTART);
-            case 1, 2 -> new VmInput.SetProtectionLevel(dev.belay.model.spec.ProtectionLevel.SYSTEM);
+            case 1, 2 ->
+                    new VmInput.SetProtectionLevel(dev.belay.model.spec.ProtectionLevel.SYSTEM);
             case 3 -> coinFlip ? new VmInput.Switchover() : new VmInput.Migrate(secondary.server());
             case 4 -> new VmInput.SecondaryReady(secondary, Samples.PAIR_ADDRESS);
             case 5 ->
@@ -451,11 +488,15 @@ class WalkTest {
             case 6 -> new VmInput.SyncFailed(primary, secondary, "reason");
             case 7 ->
                     new VmInput.PeerLost(
-                            coinFlip ? primary : secondary, coinFlip ? secondary : primary, "reason");
+                            coinFlip ? primary : secondary,
+                            coinFlip ? secondary : primary,
+                            "reason");
             case 8 -> new VmInput.ReplicaHung(coinFlip ? primary : secondary, "reason");
             case 9 ->
                     new VmInput.SoloDone(
-                            coinFlip ? primary : secondary, coinFlip ? secondary : primary, List.of());
+                            coinFlip ? primary : secondary,
+                            coinFlip ? secondary : primary,
+                            List.of());
             case 10 -> new VmInput.Stabilized(secondary.epoch());
             default -> random.nextInt(3) == 0 ? nextHealthyInput(state) : awaitedInput(state);
         };
@@ -471,7 +512,12 @@ class WalkTest {
                     step < RANDOM_STEPS
                             ? randomServerInput(random, state, current)
                             : new ServerInput.Join(
-                                    "boot-z", 4096, current, true, Samples.LEASE_TERMS, Optional.empty());
+                                    "boot-z",
+                                    4096,
+                                    current,
+                                    true,
+                                    Samples.LEASE_TERMS,
+                                    Optional.empty());
             if (ServerStateMachine.decide(ALPHA, state, AT, input)
                     instanceof Accepted<ServerEvent, ServerAction> accepted) {
                 ServerDecisionInvariants.check(state, input, accepted);
@@ -500,7 +546,8 @@ class WalkTest {
 
     private static ServerInput randomServerInput(
             RandomGenerator random, ServerState state, Incarnation current) {
-        var previousOrCurrent = new Incarnation(Math.max(0, current.value() + random.nextInt(3) / 2 - 1));
+        var previousOrCurrent =
+                new Incarnation(Math.max(0, current.value() + random.nextInt(3) / 2 - 1));
         var currentOrStale = random.nextInt(3) > 0 ? current : previousOrCurrent;
         var epoch = new Epoch(1 + random.nextInt(3));
         return switch (random.nextInt(9)) {
@@ -539,7 +586,9 @@ class WalkTest {
                                                     false,
                                                     ServerInput.FencingMode.AFTER_LEASE_EXPIRY,
                                                     1)));
-            case 4 -> new ServerInput.FenceAgentFinished(currentOrStale, random.nextBoolean(), "agent");
+            case 4 ->
+                    new ServerInput.FenceAgentFinished(
+                            currentOrStale, random.nextBoolean(), "agent");
             case 5 -> new ServerInput.Reserve(WEB, epoch, MEMORY_MIB * (1 + random.nextInt(6)));
             case 6 -> new ServerInput.Release(WEB, epoch);
             case 7 -> randomStatusOrOperatorInput(random, state, currentOrStale);
@@ -549,7 +598,10 @@ class WalkTest {
 
     private static ServerInput randomStatusOrOperatorInput(
             RandomGenerator random, ServerState state, Incarnation incarnation) {
-        long failureCount = state instanceof ServerState.Registered registered ? registered.failures().count() : 0;
+        long failureCount =
+                state instanceof ServerState.Registered registered
+                        ? registered.failures().count()
+                        : 0;
         return switch (random.nextInt(20)) {
             case 16, 17 -> new ServerInput.BeginMaintenance(random.nextBoolean());
             case 18, 19 -> new ServerInput.EndMaintenance();

@@ -34,7 +34,8 @@ class ClusterEntityTest {
                     EventSourcedBehaviorTestKit.create(
                             KIT.system(),
                             ClusterEntity.create(
-                                    "cluster-" + ENTITY_COUNTER.incrementAndGet(), _ -> remainingDisarmTime),
+                                    "cluster-" + ENTITY_COUNTER.incrementAndGet(),
+                                    _ -> remainingDisarmTime),
                             EventSourcedBehaviorTestKit.disabledSerializationSettings());
 
     @AfterAll
@@ -64,7 +65,9 @@ class ClusterEntityTest {
         assertThat(ask(disarm(Duration.ofSeconds(1))))
                 .isInstanceOfSatisfying(
                         Reply.Done.class,
-                        done -> assertThat(((ClusterState) done.state()).disarmPeriod()).isPresent());
+                        done ->
+                                assertThat(((ClusterState) done.state()).disarmPeriod())
+                                        .isPresent());
         awaitArmed();
     }
 

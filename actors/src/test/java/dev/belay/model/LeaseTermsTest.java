@@ -12,7 +12,8 @@ import org.junit.jupiter.api.Test;
 class LeaseTermsTest {
     @Test
     void waitIsLongerThanNodeRestartGracePeriod() {
-        assertThat(LeaseTerms.vouchExpiryWait(Duration.ofMillis(3250))).isGreaterThan(LeaseTerms.NODE_RESTART_GRACE);
+        assertThat(LeaseTerms.vouchExpiryWait(Duration.ofMillis(3250)))
+                .isGreaterThan(LeaseTerms.NODE_RESTART_GRACE);
     }
 
     @Test

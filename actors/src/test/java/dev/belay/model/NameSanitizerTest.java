@@ -7,6 +7,7 @@ import org.junit.jupiter.api.Test;
 class NameSanitizerTest {
     @Test
     void replacesTerminalControlCharacters() {
-        assertThat(NameSanitizer.sanitize("a\u001b\u009b\n\u202a\u202e\u2066\u2069é")).isEqualTo("a???????é");
+        assertThat(NameSanitizer.sanitize("a\u001b\u009b\n\u202a\u202e\u2066\u2069é"))
+                .isEqualTo("a???????é");
     }
 }

@@ -1,13 +1,13 @@
 package dev.belay.replica;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -31,7 +31,11 @@ final class FakePairOperations implements PairOperations {
 
     @Override
     public CompletionStage<PairAddress> prepareSecondary(
-            RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec spec, DiskHistory diskHistory) {
+            RunRight secondary,
+            RunRight primary,
+            PairPurpose purpose,
+            VmSpec spec,
+            DiskHistory diskHistory) {
         return unsupported();
     }
 

@@ -3,9 +3,9 @@ package dev.belay.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.cluster.SelfDowned;
 import dev.belay.cluster.lease.LeaseAuthority;
 import dev.belay.cluster.lease.LeaseRenewer;
-import dev.belay.cluster.SelfDowned;
 import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -44,10 +44,13 @@ class PairHeartbeatsTest {
                     LEASE_DURATION,
                     LEASE_DURATION,
                     (_, _) -> {});
+
     /** The sender of each heartbeat that was sent before the peer's heartbeats arrived. */
     private final List<RunRight> unconnectedHeartbeats = new CopyOnWriteArrayList<>();
+
     /** The sender of each heartbeat that acknowledged the peer's heartbeats. */
     private final List<RunRight> connectedHeartbeats = new CopyOnWriteArrayList<>();
+
     private final List<RunRight> vouchRequests = new CopyOnWriteArrayList<>();
     private final List<RunRight> restartNotices = new CopyOnWriteArrayList<>();
     private final List<PairHeartbeats.VouchGranted> vouchGrants = new CopyOnWriteArrayList<>();
@@ -73,7 +76,12 @@ class PairHeartbeatsTest {
 
     private ActorRef<PairHeartbeats.Message> spawnHeartbeats(Duration timeout) {
         return KIT.spawn(
-                PairHeartbeats.create(timeout, LEASE_RENEWER, operations, (_, message) -> recordSent(message), peerLostEvents::add));
+                PairHeartbeats.create(
+                        timeout,
+                        LEASE_RENEWER,
+                        operations,
+                        (_, message) -> recordSent(message),
+                        peerLostEvents::add));
     }
 
     private void recordSent(PairHeartbeats.Message message) {
@@ -91,7 +99,8 @@ class PairHeartbeatsTest {
     void ignoresVouchRequestForOtherServerIncarnation() {
         var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
         operations.vouchingEnabled = true;
-        var otherIncarnation = new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
+        var otherIncarnation =
+                new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
         heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, otherIncarnation, 4));
         heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, LOCAL, 5));
         await().atMost(Duration.ofSeconds(60)).until(() -> !vouchGrants.isEmpty());
@@ -111,18 +120,21 @@ class PairHeartbeatsTest {
     @Test
     void vouchExtendsDeadlineToRequestTimePlusLeaseDuration() {
         var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
-        var otherIncarnation = new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
+        var otherIncarnation =
+                new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
         heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, otherIncarnation, 4));
         heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, LOCAL, 5));
         await().atMost(Duration.ofSeconds(60)).until(() -> !operations.extendedDeadlines.isEmpty());
-        assertThat(operations.extendedDeadlines).isEqualTo(Map.of(LOCAL, 5 + LEASE_DURATION.toNanos()));
+        assertThat(operations.extendedDeadlines)
+                .isEqualTo(Map.of(LOCAL, 5 + LEASE_DURATION.toNanos()));
     }
 
     /** Nodes can be slow to connect just after the link between them has recovered. */
     @Test
     void allowsExtraTimeForFirstHeartbeat() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
         assertThat(peerLostEvents).isEmpty();
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
@@ -138,11 +150,14 @@ class PairHeartbeatsTest {
     void allowsNoExtraTimeAfterLocalNodeRestart() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
         var newlySynced = runRight(9, "alpha");
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(newlySynced, runRight(10, "beta"), true), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(
+                        new ActivePair(newlySynced, runRight(10, "beta"), true), true));
         // Give the new pair a head start. It would time out first if both pairs had the same
         // timeout.
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 2);
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
         assertThat(peerLostEvents).extracting(ReplicaEvent::runRight).containsExactly(LOCAL);
     }
@@ -151,7 +166,8 @@ class PairHeartbeatsTest {
     @Test
     void restartingPeerGetsExtraTime() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         heartbeats.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
@@ -167,7 +183,8 @@ class PairHeartbeatsTest {
     @Test
     void secondaryEventuallyReportsRestartingPeerAsLost() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         heartbeats.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.contains(LOCAL));
@@ -177,7 +194,8 @@ class PairHeartbeatsTest {
     @Test
     void ignoresRestartNoticeFromAnotherPair() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         heartbeats.tell(new PairHeartbeats.PeerRestarting(runRight(5, "beta"), LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
@@ -189,7 +207,8 @@ class PairHeartbeatsTest {
     @Test
     void announcesRestartAndStopsHeartbeatsWhenDowned() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
@@ -222,8 +241,10 @@ class PairHeartbeatsTest {
     @Test
     void runsCallbackOnceHeartbeatsFlowInBothDirections() {
         var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
-        heartbeats.tell(new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        heartbeats.tell(
+                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
         await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.contains(LOCAL));
         assertThat(connected).isFalse();
@@ -234,21 +255,25 @@ class PairHeartbeatsTest {
     @Test
     void runsCallbackImmediatelyWhenAlreadyConnected() {
         var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
-        heartbeats.tell(new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
+        heartbeats.tell(
+                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
         await().atMost(Duration.ofSeconds(30)).untilTrue(connected);
     }
 
     @Test
     void primarySendsFirstAndReportsPeerLossOnce() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !unconnectedHeartbeats.isEmpty());
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
         int heartbeatsBefore = connectedHeartbeats.size();
-        await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.size() > heartbeatsBefore + 20);
+        await().atMost(Duration.ofSeconds(30))
+                .until(() -> connectedHeartbeats.size() > heartbeatsBefore + 20);
         assertThat(peerLostEvents)
                 .singleElement()
                 .isInstanceOfSatisfying(
@@ -262,10 +287,13 @@ class PairHeartbeatsTest {
     @Test
     void secondarySendsNothingUntilFirstHeartbeatArrives() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         // Let time pass by counting the heartbeats of a second pair.
         var otherReplica = runRight(9, "alpha");
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(otherReplica, runRight(10, "beta"), true), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(
+                        new ActivePair(otherReplica, runRight(10, "beta"), true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
         assertThat(unconnectedHeartbeats).doesNotContain(LOCAL);
         assertThat(peerLostEvents).noneMatch(event -> event.runRight().equals(LOCAL));
@@ -292,7 +320,9 @@ class PairHeartbeatsTest {
                         new ReplicaEvent.PeerLost(
                                 asPrimary.local(), asPrimary.peer(), "no heartbeat for 300 ms"),
                         new ReplicaEvent.PeerLost(
-                                asSecondary.local(), asSecondary.peer(), "no heartbeat for 350 ms"));
+                                asSecondary.local(),
+                                asSecondary.peer(),
+                                "no heartbeat for 350 ms"));
     }
 
     /**
@@ -315,28 +345,46 @@ class PairHeartbeatsTest {
                         LEASE_DURATION,
                         (_, _) -> {})) {
             renewerWithoutQuorum.setIncarnation(LOCAL.incarnation());
-            KIT.spawn(PairHeartbeats.create(timeout, renewerWithoutQuorum, operations, (_, _) -> {}, peerLostEvents::add))
-                    .tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
-            await().atMost(Duration.ofSeconds(30)).until(() -> renewalRequests.get() > 1 || !peerLostEvents.isEmpty());
+            KIT.spawn(
+                            PairHeartbeats.create(
+                                    timeout,
+                                    renewerWithoutQuorum,
+                                    operations,
+                                    (_, _) -> {},
+                                    peerLostEvents::add))
+                    .tell(
+                            new PairHeartbeats.StartMonitoring(
+                                    new ActivePair(LOCAL, PEER, true), false));
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> renewalRequests.get() > 1 || !peerLostEvents.isEmpty());
 
             spawnHeartbeats(Duration.ofMillis(60))
-                    .tell(new PairHeartbeats.StartMonitoring(new ActivePair(PEER, LOCAL, true), false));
+                    .tell(
+                            new PairHeartbeats.StartMonitoring(
+                                    new ActivePair(PEER, LOCAL, true), false));
 
             await().atMost(Duration.ofSeconds(30)).until(() -> peerLostEvents.size() == 2);
-            assertThat(peerLostEvents).extracting(ReplicaEvent::runRight).containsExactly(PEER, LOCAL);
+            assertThat(peerLostEvents)
+                    .extracting(ReplicaEvent::runRight)
+                    .containsExactly(PEER, LOCAL);
         }
     }
 
     @Test
     void stopsHeartbeatsWhenMonitoringStops() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.contains(LOCAL));
         heartbeats.tell(new PairHeartbeats.StopMonitoring(LOCAL));
         var otherReplica = runRight(9, "alpha");
-        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(otherReplica, runRight(10, "beta"), true), true));
+        heartbeats.tell(
+                new PairHeartbeats.StartMonitoring(
+                        new ActivePair(otherReplica, runRight(10, "beta"), true), true));
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> peerLostEvents.stream().anyMatch(event -> event.runRight().equals(otherReplica)));
+                .until(() ->
+                        peerLostEvents.stream()
+                                .anyMatch(event -> event.runRight().equals(otherReplica)));
         unconnectedHeartbeats.clear();
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 10);
         assertThat(unconnectedHeartbeats).doesNotContain(LOCAL);

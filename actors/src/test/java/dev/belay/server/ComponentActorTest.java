@@ -39,7 +39,10 @@ class ComponentActorTest {
         KIT.shutdownTestKit();
     }
 
-    private record FakeSensor(List<Component> knownComponents, Duration pollInterval, Supplier<List<Component>> readings)
+    private record FakeSensor(
+            List<Component> knownComponents,
+            Duration pollInterval,
+            Supplier<List<Component>> readings)
             implements Sensor {
         @Override
         public String name() {
@@ -55,7 +58,9 @@ class ComponentActorTest {
     private void startActor(Duration pollInterval, Supplier<List<Component>> readings) {
         KIT.spawn(
                 ComponentActor.create(
-                        new FakeSensor(List.of(), pollInterval, readings), Duration.ofHours(1), reports::add));
+                        new FakeSensor(List.of(), pollInterval, readings),
+                        Duration.ofHours(1),
+                        reports::add));
     }
 
     private List<Component> nextReport() throws InterruptedException {

@@ -74,7 +74,8 @@ class DrillActorTest {
 
         drillActor.tell(new DrillActor.Isolate());
 
-        assertThat(isolation.isolations.poll(60, TimeUnit.SECONDS)).isEqualTo(DrillActor.ISOLATION_DURATION);
+        assertThat(isolation.isolations.poll(60, TimeUnit.SECONDS))
+                .isEqualTo(DrillActor.ISOLATION_DURATION);
         assertThat(checkIdle()).isPresent();
     }
 

@@ -61,8 +61,7 @@ class FailoverCheckTest {
     }
 
     @Test
-    void checksNewVmImmediatelyAndCachesResults()
-            throws InterruptedException {
+    void checksNewVmImmediatelyAndCachesResults() throws InterruptedException {
         var actor = KIT.spawn(FailoverCheck.create(() -> candidates, this::check, reports::add));
         actor.tell(new FailoverCheck.Tick());
         assertThat(nextReport()).isEmpty();
@@ -106,14 +105,19 @@ class FailoverCheckTest {
                     actor.tell(new FailoverCheck.Tick());
                     return Collections.frequency(checkedVms, DB) >= 3;
                 });
-        assertThat(reports).anyMatch(report -> report.keySet().equals(Set.of(firstHanging, secondHanging, DB)));
-        assertThat(checkedVms).as("a check that still hangs is not repeated").containsOnlyOnce(firstHanging, secondHanging);
+        assertThat(reports)
+                .anyMatch(
+                        report -> report.keySet().equals(Set.of(firstHanging, secondHanging, DB)));
+        assertThat(checkedVms)
+                .as("a check that still hangs is not repeated")
+                .containsOnlyOnce(firstHanging, secondHanging);
     }
 
     @Test
     void computesCandidatesOncePerRound() throws InterruptedException {
         var computeCount = new AtomicInteger();
-        var manyCandidates = IntStream.range(0, 20).mapToObj(k -> candidate(new VmName("vm" + k))).toList();
+        var manyCandidates =
+                IntStream.range(0, 20).mapToObj(k -> candidate(new VmName("vm" + k))).toList();
         KIT.spawn(
                         FailoverCheck.create(
                                 () -> {

@@ -64,7 +64,8 @@ class ServerEntityTest {
     private boolean hasFenceAgent;
     private boolean reachable;
     private LeaseTerms leaseTerms = DEFAULT_LEASE_TERMS;
-    private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState> serverEntity;
+    private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState>
+            serverEntity;
 
     /** Forwards dispatched actions to a probe. */
     private final class FakeEnvironment implements ServerEntityEnvironment {
@@ -145,7 +146,8 @@ class ServerEntityTest {
         }
 
         @Override
-        public void subscribe(ServerName server, ActorRef<ServerFailureDetector.Notification> listener) {}
+        public void subscribe(
+                ServerName server, ActorRef<ServerFailureDetector.Notification> listener) {}
 
         @Override
         public void dispatch(ServerAction action) {
@@ -163,13 +165,19 @@ class ServerEntityTest {
         serverEntity.runCommand(
                 new ServerEntity.Join(
                         new ServerInput.Join(
-                                "boot-a", 4096, Incarnation.NONE, true, leaseTerms, Optional.empty()),
+                                "boot-a",
+                                4096,
+                                Incarnation.NONE,
+                                true,
+                                leaseTerms,
+                                Optional.empty()),
                         "10.0.0.1",
                         false));
         actions.expectMessage(
                 new ServerAction.NotifyAdmitted(
                         new ServerState.Server(name, I1, "boot-a", 4096, Optional.of(leaseTerms))));
-        serverEntity.runCommand(new ServerEntity.DeliverInput(new ServerInput.Reserve(WEB, new Epoch(1), 256)));
+        serverEntity.runCommand(
+                new ServerEntity.DeliverInput(new ServerInput.Reserve(WEB, new Epoch(1), 256)));
         actions.expectMessage(
                 new ServerAction.NotifyVm(WEB, new VmInput.Reserved(name, I1, new Epoch(1))));
     }
@@ -177,7 +185,11 @@ class ServerEntityTest {
     /** Spawns an entity whose lease does not expire during the test. */
     private void spawnWithLongLease() {
         name = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
-        leaseTerms = new LeaseTerms(Duration.ofMinutes(5), DEFAULT_LEASE_TERMS.renewal(), DEFAULT_LEASE_TERMS.margin());
+        leaseTerms =
+                new LeaseTerms(
+                        Duration.ofMinutes(5),
+                        DEFAULT_LEASE_TERMS.renewal(),
+                        DEFAULT_LEASE_TERMS.margin());
         spawn();
     }
 
@@ -202,7 +214,9 @@ class ServerEntityTest {
         assertThat(actions.receiveMessage())
                 .isInstanceOfSatisfying(
                         ServerAction.NotifyVm.class,
-                        action -> assertThat(action.notification()).isInstanceOf(VmInput.FenceProved.class));
+                        action ->
+                                assertThat(action.notification())
+                                        .isInstanceOf(VmInput.FenceProved.class));
     }
 
     @Test
@@ -219,7 +233,9 @@ class ServerEntityTest {
         assertThat(actions.receiveMessage())
                 .isInstanceOfSatisfying(
                         ServerAction.NotifyVm.class,
-                        action -> assertThat(action.notification()).isInstanceOf(VmInput.FenceProved.class));
+                        action ->
+                                assertThat(action.notification())
+                                        .isInstanceOf(VmInput.FenceProved.class));
     }
 
     @Test
@@ -231,7 +247,8 @@ class ServerEntityTest {
 
         serverEntity.runCommand(
                 new ServerEntity.Join(
-                        new ServerInput.Join("boot-b", 4096, I1, true, leaseTerms, Optional.empty()),
+                        new ServerInput.Join(
+                                "boot-b", 4096, I1, true, leaseTerms, Optional.empty()),
                         "10.0.0.1",
                         false));
 
@@ -246,7 +263,11 @@ class ServerEntityTest {
 
     @Test
     void refusesServerWithDifferentLeaseTerms() {
-        var longerTerms = new LeaseTerms(Duration.ofSeconds(5), DEFAULT_LEASE_TERMS.renewal(), DEFAULT_LEASE_TERMS.margin());
+        var longerTerms =
+                new LeaseTerms(
+                        Duration.ofSeconds(5),
+                        DEFAULT_LEASE_TERMS.renewal(),
+                        DEFAULT_LEASE_TERMS.margin());
 
         var result =
                 serverEntity.runCommand(
@@ -277,12 +298,19 @@ class ServerEntityTest {
 
     @Test
     void ignoresLossReportForEarlierIncarnation() {
-        var lossReport = new ServerFailureDetector.ServerLost(name, List.of(), 1, 2, false, Duration.ZERO);
+        var lossReport =
+                new ServerFailureDetector.ServerLost(name, List.of(), 1, 2, false, Duration.ZERO);
 
-        var result = serverEntity.runCommand(new ServerEntity.LivenessReported(lossReport, Incarnation.NONE));
+        var result =
+                serverEntity.runCommand(
+                        new ServerEntity.LivenessReported(lossReport, Incarnation.NONE));
 
         assertThat(result.hasNoEvents()).isTrue();
-        assertThat(serverEntity.runCommand(new ServerEntity.LivenessReported(lossReport, I1)).events()).isNotEmpty();
+        assertThat(
+                        serverEntity
+                                .runCommand(new ServerEntity.LivenessReported(lossReport, I1))
+                                .events())
+                .isNotEmpty();
     }
 
     @Test
@@ -318,7 +346,10 @@ class ServerEntityTest {
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
                 .untilAsserted(() ->
-                        assertThat(((ServerState.Live) serverEntity.getState()).failures().quarantined())
+                        assertThat(
+                                        ((ServerState.Live) serverEntity.getState())
+                                                .failures()
+                                                .quarantined())
                                 .isFalse());
     }
 
@@ -327,8 +358,10 @@ class ServerEntityTest {
         reachable = true;
 
         var result =
-                serverEntity.<Reply<ServerState>>runCommand((ActorRef<Reply<ServerState>> replyTo) ->
-                        new ServerEntity.Request(new ServerInput.ConfirmOff(I1, false), replyTo));
+                serverEntity.<Reply<ServerState>>runCommand(
+                        (ActorRef<Reply<ServerState>> replyTo) ->
+                                new ServerEntity.Request(
+                                        new ServerInput.ConfirmOff(I1, false), replyTo));
 
         assertThat(result.hasNoEvents()).isTrue();
         assertThat(result.reply()).isInstanceOf(Reply.Refused.class);
@@ -340,7 +373,12 @@ class ServerEntityTest {
                 serverEntity.runCommand(
                         new ServerEntity.Join(
                                 new ServerInput.Join(
-                                        "boot-x", 4096, I1, true, DEFAULT_LEASE_TERMS, Optional.empty()),
+                                        "boot-x",
+                                        4096,
+                                        I1,
+                                        true,
+                                        DEFAULT_LEASE_TERMS,
+                                        Optional.empty()),
                                 "10.0.0.9",
                                 false));
 
@@ -356,11 +394,17 @@ class ServerEntityTest {
         var unblockWrites = new CountDownLatch(1);
         var writes = new AtomicInteger();
         var otherServer = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
-        var entity = KIT.spawn(ServerEntity.create(otherServer, new FakeEnvironment(actions.ref())));
+        var entity =
+                KIT.spawn(ServerEntity.create(otherServer, new FakeEnvironment(actions.ref())));
         entity.tell(
                 new ServerEntity.Join(
                         new ServerInput.Join(
-                                "boot-a", 4096, Incarnation.NONE, true, DEFAULT_LEASE_TERMS, Optional.empty()),
+                                "boot-a",
+                                4096,
+                                Incarnation.NONE,
+                                true,
+                                DEFAULT_LEASE_TERMS,
+                                Optional.empty()),
                         "10.0.0.1",
                         false));
         actions.expectMessageClass(ServerAction.NotifyAdmitted.class);

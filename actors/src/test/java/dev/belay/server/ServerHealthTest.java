@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 /** Tests how a server reports the health of its hardware components to the cluster. */
 class ServerHealthTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final Map<VmName, String> MISSING_PREREQUISITES = Map.of(Samples.WEB, "there is no such bridge");
+    private static final Map<VmName, String> MISSING_PREREQUISITES =
+            Map.of(Samples.WEB, "there is no such bridge");
 
     private final List<ServerInput> reports = new CopyOnWriteArrayList<>();
     private final ActorRef<ServerHealth.Message> healthActor =
@@ -80,7 +81,8 @@ class ServerHealthTest {
      * processed.
      */
     private void awaitAllReports() {
-        var marker = new ServerInput.MissingPrerequisitesReported(Samples.I3, MISSING_PREREQUISITES);
+        var marker =
+                new ServerInput.MissingPrerequisitesReported(Samples.I3, MISSING_PREREQUISITES);
         healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I3)));
         healthActor.tell(new ServerHealth.PrerequisitesChecked(MISSING_PREREQUISITES));
         await().atMost(Duration.ofSeconds(60)).until(() -> reports.contains(marker));

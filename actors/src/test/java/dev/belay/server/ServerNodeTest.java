@@ -16,8 +16,8 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
-import dev.belay.replica.PairRole;
 import dev.belay.replica.PairOperations;
+import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.Replicas;
@@ -54,14 +54,17 @@ class ServerNodeTest {
     private static final String BOOT_ID = "boot";
 
     private static final ReplicaStatus RUNNING_PRIMARY =
-            new ReplicaStatus(Samples.ALPHA_REPLICA, true, "", new PairRole.Primary(Samples.BETA_REPLICA));
+            new ReplicaStatus(
+                    Samples.ALPHA_REPLICA, true, "", new PairRole.Primary(Samples.BETA_REPLICA));
 
     @TempDir private Path directory;
-    private final CompletableFuture<Consumer<ReplicaEvent>> hypervisorListener = new CompletableFuture<>();
+    private final CompletableFuture<Consumer<ReplicaEvent>> hypervisorListener =
+            new CompletableFuture<>();
     private final CompletableFuture<Object> requestedStopMode = new CompletableFuture<>();
     private final BlockingQueue<VmInput> vmReports = new LinkedBlockingQueue<>();
     private final BlockingQueue<RunRight> startedReplicas = new LinkedBlockingQueue<>();
-    private final Map<RunRight, CompletableFuture<ReplicaStatus>> startResults = new ConcurrentHashMap<>();
+    private final Map<RunRight, CompletableFuture<ReplicaStatus>> startResults =
+            new ConcurrentHashMap<>();
 
     @AfterAll
     static void stop() {
@@ -142,7 +145,11 @@ class ServerNodeTest {
         var node = KIT.spawn(ServerNode.create(dependencies(leaseRenewer), () -> Duration.ZERO));
         var admitted =
                 new ServerState.Server(
-                        Samples.ALPHA, Samples.I2, BOOT_ID, Samples.MEMORY_MIB, Optional.of(LEASE_TERMS));
+                        Samples.ALPHA,
+                        Samples.I2,
+                        BOOT_ID,
+                        Samples.MEMORY_MIB,
+                        Optional.of(LEASE_TERMS));
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> {
                     node.tell(new ServerNode.Admitted(admitted));
@@ -205,7 +212,9 @@ class ServerNodeTest {
             VmInput report;
             do {
                 report = vmReports.poll(60, TimeUnit.SECONDS);
-                assertThat(report).isNotNull().isNotInstanceOf(VmInput.LockstepGuestPoweredOff.class);
+                assertThat(report)
+                        .isNotNull()
+                        .isNotInstanceOf(VmInput.LockstepGuestPoweredOff.class);
             } while (!report.equals(new VmInput.GuestPanicked(Samples.ALPHA_REPLICA)));
         }
     }

@@ -33,7 +33,8 @@ class ServerStateFilesTest {
         store.write(WEB, new Epoch(7));
         store.write(new VmName("mail"), new Epoch(2));
         store.write(WEB, new Epoch(8));
-        assertThat(new EpochFloorStore(directory.resolve("epochs")).read(WEB)).isEqualTo(new Epoch(8));
+        assertThat(new EpochFloorStore(directory.resolve("epochs")).read(WEB))
+                .isEqualTo(new Epoch(8));
     }
 
     @Test
@@ -47,7 +48,8 @@ class ServerStateFilesTest {
     @Test
     void throwsWhenEpochFloorCannotBeWritten() throws Exception {
         Files.writeString(directory.resolve("epochs"), "a file instead of a directory");
-        assertThatThrownBy(() -> new EpochFloorStore(directory.resolve("epochs")).write(WEB, new Epoch(1)))
+        assertThatThrownBy(() ->
+                        new EpochFloorStore(directory.resolve("epochs")).write(WEB, new Epoch(1)))
                 .isInstanceOf(UncheckedIOException.class);
     }
 
@@ -70,9 +72,11 @@ class ServerStateFilesTest {
         var path = directory.resolve("incarnation");
         var saved = new IncarnationFile.Entry("boot-a", new Incarnation(3), false);
         new IncarnationFile(path, LEASE_TERMS).write(saved);
-        var longerTerms = new LeaseTerms(Duration.ofSeconds(5), LEASE_TERMS.renewal(), LEASE_TERMS.margin());
+        var longerTerms =
+                new LeaseTerms(Duration.ofSeconds(5), LEASE_TERMS.renewal(), LEASE_TERMS.margin());
         assertThat(new IncarnationFile(path, LEASE_TERMS).conflictingLeaseTerms()).isEmpty();
-        assertThat(new IncarnationFile(path, longerTerms).conflictingLeaseTerms()).contains("3000/500/250ms");
+        assertThat(new IncarnationFile(path, longerTerms).conflictingLeaseTerms())
+                .contains("3000/500/250ms");
         assertThat(new IncarnationFile(path, longerTerms).read()).contains(saved);
 
         Files.writeString(path, "boot-a 3 clean\n");

@@ -13,10 +13,10 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -50,7 +50,8 @@ class SwitchoverTest {
     private static final Incarnation I1 = new Incarnation(1);
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BETA = new ServerName("beta");
-    private static final QemuInfo QEMU = new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
+    private static final QemuInfo QEMU =
+            new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
 
     private final VmName name = new VmName("pair-" + ENTITY_COUNTER.incrementAndGet());
     private final RunRight primary = new RunRight(name, new Epoch(1), ALPHA, I1);

@@ -161,7 +161,8 @@ class VmEntityTest {
                         event -> assertThat(event.desired()).isEqualTo(DesiredState.RUNNING));
         actions.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
 
-        var granted = vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, I1, E1)));
+        var granted =
+                vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, I1, E1)));
 
         assertThat(granted.event())
                 .isInstanceOfSatisfying(
@@ -188,7 +189,8 @@ class VmEntityTest {
         var state = deliver(new VmInput.ReplicaStarted(nextRunRight, "pid 2", List.of()));
 
         assertThat(((VmState.Running) state).vm().reports().getLast().steps())
-                .filteredOn(step -> step.description().equals("committed the decision and notified alpha"))
+                .filteredOn(step ->
+                        step.description().equals("committed the decision and notified alpha"))
                 .singleElement()
                 .satisfies(step -> assertThat(step.node()).isEqualTo("witness"))
                 .satisfies(step -> assertThat(step.tookMs()).isNotNegative());
@@ -210,7 +212,8 @@ class VmEntityTest {
         int startCount = 0;
         while (startCount < 2) { // The command is sent once before the restart and once after it.
             if (actions.receiveMessage() instanceof VmAction.StartReplica start) {
-                assertThat(start).isEqualTo(new VmAction.StartReplica(runRight, spec, DiskHistory.NONE));
+                assertThat(start)
+                        .isEqualTo(new VmAction.StartReplica(runRight, spec, DiskHistory.NONE));
                 startCount++;
             }
         }

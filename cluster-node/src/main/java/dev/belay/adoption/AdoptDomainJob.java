@@ -3,16 +3,16 @@ package dev.belay.adoption;
 import dev.belay.decision.VmInput;
 import dev.belay.importer.VmMapping;
 import dev.belay.input.FieldReader;
-import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
 import dev.belay.qemu.TrialTpm;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.libvirt.DomainDefinition;
-import dev.belay.qemu.libvirt.LockedDomain;
 import dev.belay.qemu.libvirt.LibvirtHook;
+import dev.belay.qemu.libvirt.LockedDomain;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.libvirt.Virsh;
 import java.io.IOException;
@@ -41,12 +41,15 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         if (!virsh.domains().contains(request.domain())) {
             throw LibvirtJobContext.refusal(
                     "libvirt on %s has no VM named '%s'. Run this on the server that has it; virsh list --all shows the names."
-                            .formatted(context.server(), FieldReader.toDisplayText(request.domain())));
+                            .formatted(
+                                    context.server(), FieldReader.toDisplayText(request.domain())));
         }
         var definition = virsh.definition(request.domain());
         try (var domain = LockedDomain.lock(definition.uuid())) {
             var domainSpec = toValidatedSpec(virsh, definition);
-            var retainedDisks = new AdoptionDiskSelector(context, request.diskChoice()).resolve(domain, domainSpec);
+            var retainedDisks =
+                    new AdoptionDiskSelector(context, request.diskChoice())
+                            .resolve(domain, domainSpec);
             var transfer = new DiskTransfer(context);
             var spec = transfer.planDisks(domainSpec, request.mirror(), retainedDisks);
             context.conflictCheck().accept(spec);
@@ -56,7 +59,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             if (retainedDisks.isEmpty()) {
                 transfer.requireSpace(spec.disks(), context.staging().settings().disksDir());
                 requireLoadableTpm(spec);
-            } else if (spec.mirroredDiskIndexes().size() != retainedDisks.get().originals().size()) {
+            } else if (spec.mirroredDiskIndexes().size()
+                    != retainedDisks.get().originals().size()) {
                 throw retainedDisks.get().diskMismatchError();
             }
             if (request.dryRun()) {
@@ -83,12 +87,14 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
     private VmSpec toValidatedSpec(Virsh virsh, DomainDefinition definition) {
         var existingSpec = AdoptedVms.specsByUuid(context.api().reader()).get(definition.uuid());
         if (existingSpec != null) {
-            throw LibvirtJobContext.refusal("This VM is already adopted as '%s'.".formatted(existingSpec.name()));
+            throw LibvirtJobContext.refusal(
+                    "This VM is already adopted as '%s'.".formatted(existingSpec.name()));
         }
         var name =
                 request.name()
                         .or(() -> VmMapping.nameFor(definition.name()))
-                        .orElseThrow(() -> LibvirtJobContext.refusal("Choose a name for the VM with --name."));
+                        .orElseThrow(() ->
+                                LibvirtJobContext.refusal("Choose a name for the VM with --name."));
         if (context.hasVm(name)) {
             throw LibvirtJobContext.refusal(
                     "Belay already has a VM named '%s'. Choose another name with --name."
@@ -109,7 +115,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
     private void requireLoadableTpm(VmSpec spec) throws IOException {
         for (var disk : spec.disks()) {
             if (disk.isTpm()) {
-                TrialTpm.requireLoadable(context.staging().settings(), spec, DiskTransfer.file(disk));
+                TrialTpm.requireLoadable(
+                        context.staging().settings(), spec, DiskTransfer.file(disk));
             }
         }
     }
@@ -163,7 +170,10 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
     }
 
     private void adopt(
-            LockedDomain domain, VmSpec spec, DiskTransfer transfer, Optional<RetainedDisks> retainedDisks)
+            LockedDomain domain,
+            VmSpec spec,
+            DiskTransfer transfer,
+            Optional<RetainedDisks> retainedDisks)
             throws IOException {
         var directory = context.staging().reserveDirectory();
         boolean vmMayExist = false;

@@ -12,8 +12,9 @@ import java.util.stream.Collectors;
  * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). If the domain
  * was adopted before, Belay may have retained copies that are newer than libvirt's files, and the
  * VM must never silently boot from outdated data. {@link #resolve} blocks.
+ *
  * @param choice the user's choice: {@code original} for libvirt's files, {@code kept} for the
- * retained disks, or an epoch to select one of several retained sets
+ *     retained disks, or an epoch to select one of several retained sets
  */
 record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) {
     /** Returns the retained disks to use, or empty to use libvirt's files. */
@@ -35,14 +36,19 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
             context.orphanedDiskLookup().apply(name).orphanedDisks().stream()
                     .filter(orphanedDisks -> !orphanedDisks.detached())
                     .forEach(orphanedDisks ->
-                            candidates.add(RetainedDisks.of(name, orphanedDisks, removedDefinition.orElse(definition))));
+                            candidates.add(
+                                    RetainedDisks.of(
+                                            name,
+                                            orphanedDisks,
+                                            removedDefinition.orElse(definition))));
         }
         if (choice.isPresent()) {
             var selectedDisks = select(candidates, choice.get());
             selectedDisks.requireAllIn(spec);
             return Optional.of(selectedDisks);
         }
-        if (removedDefinition.isPresent() && candidates.stream().anyMatch(disks -> disks.supersedesFilesOf(spec))) {
+        if (removedDefinition.isPresent()
+                && candidates.stream().anyMatch(disks -> disks.supersedesFilesOf(spec))) {
             throw LibvirtJobContext.refusal(
                     "The VM's files lack everything that it wrote while it was adopted. Continue with %s, or go back to the old data with --with-original-disks."
                             .formatted(describe(candidates)));
@@ -60,7 +66,8 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
                 candidates.stream()
                         .filter(disks ->
                                 selector.equals("kept")
-                                        || selector.equals(disks.orphanedDisks().lastEpoch().toString()))
+                                        || selector.equals(
+                                                disks.orphanedDisks().lastEpoch().toString()))
                         .toList();
         if (matches.size() != 1) {
             throw LibvirtJobContext.refusal(
@@ -78,6 +85,8 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
     }
 
     private static String describe(List<RetainedDisks> candidates) {
-        return candidates.stream().map(RetainedDisks::description).collect(Collectors.joining(" or "));
+        return candidates.stream()
+                .map(RetainedDisks::description)
+                .collect(Collectors.joining(" or "));
     }
 }

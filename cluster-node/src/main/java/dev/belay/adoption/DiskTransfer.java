@@ -5,8 +5,8 @@ import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.DurableFile;
 import dev.belay.os.Await;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImportedDisks;
@@ -38,7 +38,8 @@ record DiskTransfer(LibvirtJobContext context) {
         var disks =
                 spec.disks().stream()
                         .map(disk ->
-                                retainedDisks.flatMap(retained -> retained.replacementFor(disk))
+                                retainedDisks
+                                        .flatMap(retained -> retained.replacementFor(disk))
                                         .orElseGet(() -> planDisk(disk, mirror)))
                         .toList();
         long flashBytes =
@@ -113,7 +114,8 @@ record DiskTransfer(LibvirtJobContext context) {
                         .filter(disk -> isMirrored(disk) && !disk.isInternal())
                         .mapToLong(disk -> qemuImg().dataBytes(disk, file(disk).toString()))
                         .sum();
-        if (neededBytes > 0 && neededBytes + RESERVED_BYTES > Files.getFileStore(directory).getUsableSpace()) {
+        if (neededBytes > 0
+                && neededBytes + RESERVED_BYTES > Files.getFileStore(directory).getUsableSpace()) {
             throw LibvirtJobContext.refusal(
                     "Copying the disks needs %d MiB in %s. Free up space."
                             .formatted((neededBytes + RESERVED_BYTES) / QemuImg.MIB, directory));
@@ -143,7 +145,8 @@ record DiskTransfer(LibvirtJobContext context) {
         var disk = spec.disks().get(index);
         var copy = directory.resolve(ImportedDisks.fileName(spec.name(), disk));
         if (disk.isTpm()) {
-            DurableFile.writeSecret(copy, TpmSlots.encodeDiskContent(Files.readAllBytes(file(disk))));
+            DurableFile.writeSecret(
+                    copy, TpmSlots.encodeDiskContent(Files.readAllBytes(file(disk))));
         } else {
             copy(spec, index, copy, "raw");
         }
@@ -166,10 +169,12 @@ record DiskTransfer(LibvirtJobContext context) {
                         .with(file(disk).toString(), to.toString())
                         .toTool()
                         .run(status -> {
-                            context.progress().reportBytes(bytesBefore + status.processedBytes(size), total);
+                            context.progress()
+                                    .reportBytes(bytesBefore + status.processedBytes(size), total);
                             // The copy can exceed the estimated size, because small holes are
                             // written as zeros.
-                            if (!disk.isInternal() && to.toFile().getUsableSpace() < RESERVED_BYTES) {
+                            if (!disk.isInternal()
+                                    && to.toFile().getUsableSpace() < RESERVED_BYTES) {
                                 throw LibvirtJobContext.refusal(
                                         "The file system of %s is almost full. Free up space."
                                                 .formatted(to));

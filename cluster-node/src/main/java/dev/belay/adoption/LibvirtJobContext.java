@@ -2,11 +2,11 @@ package dev.belay.adoption;
 
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.ApiContext;
 import dev.belay.http.ProblemException;
-import dev.belay.job.ProgressLine;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -101,11 +101,13 @@ public record LibvirtJobContext(
                                                     .formatted(server.name())))
                             .problems();
             if (!problems.isEmpty()) {
-                problemsByServer.put(server.name(), server.name() + ": " + String.join(" ", problems));
+                problemsByServer.put(
+                        server.name(), server.name() + ": " + String.join(" ", problems));
             }
         }
         var reasons = String.join(" ", problemsByServer.values());
-        if (problemsByServer.containsKey(server()) || reasons.contains(DomainCheck.RUNNING_OUTSIDE_BELAY)) {
+        if (problemsByServer.containsKey(server())
+                || reasons.contains(DomainCheck.RUNNING_OUTSIDE_BELAY)) {
             throw refusal(reasons);
         }
         if (!problemsByServer.isEmpty() && problemsByServer.size() == allServers.size() - 1) {
@@ -117,8 +119,8 @@ public record LibvirtJobContext(
                                     : ""));
         }
         problemsByServer.values().forEach(this::warn);
-        reports.forEach((server, report) ->
-                report.warnings().forEach(text -> warn(server + ": " + text)));
+        reports.forEach(
+                (server, report) -> report.warnings().forEach(text -> warn(server + ": " + text)));
     }
 
     /**

@@ -42,12 +42,18 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                                     adopted.flashBytes()));
             context.conflictCheck().accept(newSpec);
             context.requireEligibleServers(DiskTransfer.withoutMirroredDiskPaths(newSpec));
-            if (LibvirtGuest.mayHaveDomain(context.staging().settings().runDir(), currentSpec.name())) {
-                throw LibvirtJobContext.refusal("The VM was started meanwhile. Stop it, and try again.");
+            if (LibvirtGuest.mayHaveDomain(
+                    context.staging().settings().runDir(), currentSpec.name())) {
+                throw LibvirtJobContext.refusal(
+                        "The VM was started meanwhile. Stop it, and try again.");
             }
             TrialStart.run(domain, newSpec, AdoptedVms.trialTpmLauncher(context.staging()));
             context.progress().disableCancellation();
-            var _ = context.requestSender().apply(currentSpec.name(), new VmInput.ChangeSpec(newSpec, Optional.of(currentSpec)));
+            var _ =
+                    context.requestSender()
+                            .apply(
+                                    currentSpec.name(),
+                                    new VmInput.ChangeSpec(newSpec, Optional.of(currentSpec)));
             if (newSpec.adopted().equals(currentSpec.adopted())) {
                 // The edit changed only the XML formatting, so DomainReconciler sees no change.
                 // Rewrite the local definition here.
@@ -65,17 +71,20 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                         .map(nic ->
                                 nic.withAddress(
                                         currentSpec.nics().stream()
-                                                .filter(currentNic -> currentNic.mac().equals(nic.mac()))
+                                                .filter(currentNic ->
+                                                        currentNic.mac().equals(nic.mac()))
                                                 .findFirst()
                                                 .flatMap(NicSpec::address)))
                         .toList();
         // Keep the current generation ID. The ID in the XML is outdated if the VM has been reverted
         // to a snapshot.
         var generationId =
-                editedSpec.hardware()
+                editedSpec
+                        .hardware()
                         .generationId()
                         .map(editedId -> currentSpec.hardware().generationId().orElse(editedId));
-        return editedSpec.withManagementSettingsOf(currentSpec)
+        return editedSpec
+                .withManagementSettingsOf(currentSpec)
                 .withPlacement(currentSpec.placement())
                 .withShutdown(currentSpec.shutdown())
                 .withNics(nics)

@@ -5,8 +5,8 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.DurableFile;
 import dev.belay.os.Await;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.TpmSlots;
 import dev.belay.qemu.libvirt.DomainDefinition;
@@ -47,7 +47,8 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
             String xml;
             Path savedDefinition;
             try {
-                new DiskTransfer(context).runQueued(latestSpec, () -> copyToLibvirt(latestSpec, newFiles));
+                new DiskTransfer(context)
+                        .runQueued(latestSpec, () -> copyToLibvirt(latestSpec, newFiles));
                 xml = definition.withFiles(newFiles);
                 savedDefinition = domain.saveDefinition("released", xml);
                 requireVmUnchanged();
@@ -58,7 +59,8 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
             context.progress().disableCancellation();
             try {
                 var finalState = context.requestSender().apply(name, new VmInput.Delete(false));
-                if (finalState instanceof VmState.Absent absent && absent.lastEpoch().isAfter(vm.epoch())) {
+                if (finalState instanceof VmState.Absent absent
+                        && absent.lastEpoch().isAfter(vm.epoch())) {
                     throw LibvirtJobContext.refusal(
                             "The VM ran again at the last moment; belay vm disks lists its newest data.");
                 }
@@ -93,10 +95,14 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
             var original = originals.get(index);
             if (definition.disks().stream()
                     .noneMatch(disk ->
-                            disk.path().equals(original.path()) && disk.format().equals(original.format()))) {
+                            disk.path().equals(original.path())
+                                    && disk.format().equals(original.format()))) {
                 throw LibvirtJobContext.refusal(
                         "The definition on %s no longer has the %s disk %s. Undo that edit first."
-                                .formatted(context.server(), original.format(), DiskTransfer.file(original)));
+                                .formatted(
+                                        context.server(),
+                                        original.format(),
+                                        DiskTransfer.file(original)));
             }
         }
     }
@@ -126,7 +132,9 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
                                             .map(ServerName::value)
                                             .collect(Collectors.joining(" or "))));
         }
-        var files = new DiskCopyFiles(context.staging().settings()).offlineFiles(spec, vm.diskHistory().withoutOrphanedDisks());
+        var files =
+                new DiskCopyFiles(context.staging().settings())
+                        .offlineFiles(spec, vm.diskHistory().withoutOrphanedDisks());
         return spec.withDisks(
                 spec.disks().stream()
                         .map(disk ->
@@ -139,6 +147,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
 
     /**
      * Copies the mirrored disks to new files for libvirt.
+     *
      * @param newFiles receives each new file, keyed by the path that it replaces
      */
     private void copyToLibvirt(VmSpec latestSpec, Map<String, Path> newFiles) throws IOException {
@@ -156,7 +165,8 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
                             : Files.createDirectories(LIBVIRT_IMAGES_DIR);
             var copy =
                     directory.resolve(
-                            "%s-%s-%s.%s".formatted(latestSpec.name(), disk.name(), timestamp, format));
+                            "%s-%s-%s.%s"
+                                    .formatted(latestSpec.name(), disk.name(), timestamp, format));
             if (Files.exists(copy)) {
                 throw LibvirtJobContext.refusal(copy + " already exists. Try again.");
             }
@@ -176,7 +186,8 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
      * Restores the TPM state. The state must be at a fixed path, so the outdated file is moved
      * aside first.
      */
-    private static void restoreTpm(Path tpmDisk, Path stateFile, String timestamp) throws IOException {
+    private static void restoreTpm(Path tpmDisk, Path stateFile, String timestamp)
+            throws IOException {
         var state =
                 TpmSlots.load(Files.readAllBytes(tpmDisk))
                         .orElseThrow(() ->

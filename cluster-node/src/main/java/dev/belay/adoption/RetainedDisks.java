@@ -2,9 +2,9 @@ package dev.belay.adoption;
 
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.VmInput;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.libvirt.DomainDefinition;
 import dev.belay.replica.HypervisorException;
@@ -15,12 +15,14 @@ import java.util.stream.Collectors;
 /**
  * The disk copies that remain from an earlier adoption of a libvirt domain, that is, from a period
  * in which Belay managed the domain.
+ *
  * @param vm the VM's name during that adoption
  * @param originals the libvirt disks from which the copies were made; they lack everything that the
- * VM wrote since
+ *     VM wrote since
  */
 record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> originals) {
-    static RetainedDisks of(VmName vm, OrphanedDisks orphanedDisks, DomainDefinition formerDefinition) {
+    static RetainedDisks of(
+            VmName vm, OrphanedDisks orphanedDisks, DomainDefinition formerDefinition) {
         boolean wasMirrored = orphanedDisks.disks().stream().anyMatch(disk -> !disk.isInternal());
         return new RetainedDisks(
                 vm,
@@ -37,7 +39,8 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
      */
     boolean supersedesFilesOf(VmSpec spec) {
         return spec.disks().stream()
-                .anyMatch(disk -> indexOfOriginal(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
+                .anyMatch(disk ->
+                        indexOfOriginal(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
     }
 
     /** Fails unless every retained disk corresponds to a disk in the specification. */
@@ -54,7 +57,9 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
      * such as {@code vda} changes when the disk moves to another bus.
      */
     Optional<DiskSpec> replacementFor(DiskSpec libvirtDisk) {
-        return Optional.of(indexOfOriginal(libvirtDisk)).filter(index -> index >= 0).map(orphanedDisks.disks()::get);
+        return Optional.of(indexOfOriginal(libvirtDisk))
+                .filter(index -> index >= 0)
+                .map(orphanedDisks.disks()::get);
     }
 
     HypervisorException diskMismatchError() {
@@ -65,7 +70,10 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
 
     VmInput.Request createRequest(VmSpec spec) {
         return new VmInput.CreateWithDisks(
-                spec, false, Optional.of(orphanedDisks.lastEpoch()), new VmInput.AvailableDisks(vm, List.of(orphanedDisks)));
+                spec,
+                false,
+                Optional.of(orphanedDisks.lastEpoch()),
+                new VmInput.AvailableDisks(vm, List.of(orphanedDisks)));
     }
 
     String description() {

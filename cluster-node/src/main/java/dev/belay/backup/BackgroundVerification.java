@@ -27,6 +27,7 @@ public final class BackgroundVerification implements AutoCloseable {
 
     /**
      * Starts the verification.
+     *
      * @param verification takes a progress listener and returns a description of the damage, if any
      */
     public BackgroundVerification(Function<Consumer<ByteCount>, Optional<String>> verification) {
@@ -44,6 +45,7 @@ public final class BackgroundVerification implements AutoCloseable {
 
     /**
      * Waits for the verification and returns a description of the damage, if any.
+     *
      * @param progress called several times per second; may throw an exception to abort the wait
      */
     public Optional<String> await(Consumer<ByteCount> progress) throws IOException {

@@ -49,6 +49,7 @@ public final class BackupChain {
     /**
      * Maps each backup's name to the names of its children. Unfinished backups, renamed backups and
      * backups of other VMs also count as children.
+     *
      * @throws IOException if the parent of one of this VM's backups cannot be determined
      */
     static Map<String, Set<String>> childrenByParent(Path target, String vm) throws IOException {
@@ -81,7 +82,8 @@ public final class BackupChain {
                 });
     }
 
-    static void requireUnused(BackupDirectory backup, Set<String> directoriesInUse) throws IOException {
+    static void requireUnused(BackupDirectory backup, Set<String> directoriesInUse)
+            throws IOException {
         if (isAmong(backup, directoriesInUse)) {
             throw new IOException("a restore or a VM still needs its files");
         }

@@ -43,7 +43,8 @@ public record BackupDirectory(Path path) {
                     .addModule(new Jdk8Module())
                     .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                     .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
-                    .enable(SerializationFeature.INDENT_OUTPUT).build();
+                    .enable(SerializationFeature.INDENT_OUTPUT)
+                    .build();
 
     /** Lists the subdirectories of {@code target}, sorted by name. Symbolic links are skipped. */
     public static List<BackupDirectory> listIn(Path target) throws IOException {
@@ -189,7 +190,8 @@ public record BackupDirectory(Path path) {
 
     /** Returns the backup's disk images that an edited specification does not use. */
     public List<String> imagesNotIn(ObjectNode editedSpec) {
-        var usedImages = backedUpDisks(editedSpec).stream().map(BackupDirectory::imageFileName).toList();
+        var usedImages =
+                backedUpDisks(editedSpec).stream().map(BackupDirectory::imageFileName).toList();
         return imageNames().stream().filter(image -> !usedImages.contains(image)).toList();
     }
 
@@ -211,6 +213,7 @@ public record BackupDirectory(Path path) {
     /**
      * Returns a copy of the specification in which the disks refer to this backup's images. The
      * disks also get explicit sizes, so that the VM does not need the images after its first start.
+     *
      * @param location the path of this directory on the servers
      */
     public ObjectNode withImages(ObjectNode specification, Path location) {

@@ -9,8 +9,9 @@ import java.util.TreeMap;
 /**
  * The content of {@code backup.json}, which describes a backup. Backups created by Belay 0.2.0 have
  * no manifest.
+ *
  * @param directory the original directory name; a backup found under another name was renamed or
- * copied, and is never pruned
+ *     copied, and is never pruned
  * @param origin empty if the backup was created while the cluster was being updated from 0.2.0
  * @param files checksums by file name; empty until the backup is complete
  * @param restoredBytes the space that the restored disks need
@@ -38,6 +39,7 @@ public record BackupManifest(
     /**
      * Identifies the cluster, VM and series that a backup belongs to. A series, such as the daily
      * backups, is numbered and pruned as a group.
+     *
      * @param predecessors the IDs that this VM had before it was restored from a backup
      * @param sequence the position in the series; it orders backups without relying on clocks
      */

@@ -34,6 +34,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
 
     /**
      * The result of applying the retention limit.
+     *
      * @param removed the names of the deleted directories
      * @param warnings the reasons for keeping backups that the user may expect to be deleted
      */
@@ -78,15 +79,21 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
 
     /**
      * Returns the parent for the next backup, or empty if the next backup must start a new chain.
+     *
      * @param keepCount the retention limit; it also limits the chain length, because the oldest
-     * backups of a longer chain could never be removed
+     *     backups of a longer chain could never be removed
      */
     Optional<BackupDirectory> findParent(Origin nextOrigin, int keepCount) throws IOException {
-        int maxChainLength = keepCount > 0 ? Math.min(keepCount, BackupChain.MAX_LENGTH) : BackupChain.MAX_LENGTH;
+        int maxChainLength =
+                keepCount > 0
+                        ? Math.min(keepCount, BackupChain.MAX_LENGTH)
+                        : BackupChain.MAX_LENGTH;
         return BackupDirectory.listIn(target).stream()
                 .filter(backup -> !backup.isUnfinished() && matchingOrigin(backup).isPresent())
                 .flatMap(backup ->
-                        sequenceOf(backup, nextOrigin).map(number -> new NumberedBackup(backup, number)).stream())
+                        sequenceOf(backup, nextOrigin)
+                                .map(number -> new NumberedBackup(backup, number))
+                                .stream())
                 .max(Comparator.comparingLong(NumberedBackup::sequence))
                 .map(NumberedBackup::backup)
                 // A backup that is identical to its parent gets no children, so that it can be
@@ -129,21 +136,31 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     /**
      * Removes older complete backups until {@code keepCount} are left. A backup is kept if another
      * backup depends on it.
+     *
      * @param completed the backup that was just completed; it is always kept
      * @param directoriesInUse the directories whose files were needed by a VM when the backup began
      */
-    public PruneResult prune(BackupDirectory completed, int keepCount, Set<String> directoriesInUse, RemovalGuard guard)
+    public PruneResult prune(
+            BackupDirectory completed,
+            int keepCount,
+            Set<String> directoriesInUse,
+            RemovalGuard guard)
             throws IOException {
         var newestOrigin =
-                matchingOrigin(completed).orElseThrow(() -> new IOException(completed.path().toString()));
+                matchingOrigin(completed)
+                        .orElseThrow(() -> new IOException(completed.path().toString()));
         var warnings = new ArrayList<String>();
         var olderBackups = new ArrayList<NumberedBackup>();
         var orphanNames = new ArrayList<String>();
         for (var backup : BackupDirectory.listIn(target)) {
-            if (backup.isUnfinished() || !backup.vmName().equals(vm) || BackupChain.isMarkedRemoved(backup)) {
+            if (backup.isUnfinished()
+                    || !backup.vmName().equals(vm)
+                    || BackupChain.isMarkedRemoved(backup)) {
                 continue;
             }
-            var sequence = sequenceOf(backup, newestOrigin).filter(number -> number < newestOrigin.sequence());
+            var sequence =
+                    sequenceOf(backup, newestOrigin)
+                            .filter(number -> number < newestOrigin.sequence());
             if (sequence.isEmpty()) {
                 if (isOrphan(backup, newestOrigin)) {
                     orphanNames.add(backup.name());
@@ -172,7 +189,12 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         // Remove the newest first, so that every remaining backup still has its parent if pruning
         // is interrupted.
         for (var candidate :
-                Retention.selectForRemoval(olderBackups, keepCount, duplicates::contains, NumberedBackup::sequence).stream()
+                Retention.selectForRemoval(
+                                olderBackups,
+                                keepCount,
+                                duplicates::contains,
+                                NumberedBackup::sequence)
+                        .stream()
                         .sorted(Comparator.comparingLong(NumberedBackup::sequence).reversed())
                         .toList()) {
             var name = candidate.backup().name();
@@ -196,7 +218,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
             return Optional.empty();
         }
         if (manifest.flatMap(BackupManifest::origin).isPresent()) {
-            return matchingOrigin(backup).filter(newestOrigin::continuesSeriesOf).map(Origin::sequence);
+            return matchingOrigin(backup)
+                    .filter(newestOrigin::continuesSeriesOf)
+                    .map(Origin::sequence);
         }
         long index = context.recorded().indexOf(backup.name());
         return index < 0 ? Optional.empty() : Optional.of(index - context.recorded().size());
@@ -216,7 +240,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         return backup.origin().isEmpty()
                 || matchingOrigin(backup)
                         .filter(origin ->
-                                origin.series().equals(newestOrigin.series()) && !newestOrigin.continuesSeriesOf(origin))
+                                origin.series().equals(newestOrigin.series())
+                                        && !newestOrigin.continuesSeriesOf(origin))
                         .isPresent();
     }
 
@@ -257,8 +282,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     /**
      * Removes this VM's unfinished backups if they were abandoned, as after a server crash, and
      * returns their names.
+     *
      * @param now the current time on the backup storage's clock, which also sets the files'
-     * modification times
+     *     modification times
      */
     public List<String> removeAbandoned(Instant now) throws IOException {
         var removed = new ArrayList<String>();

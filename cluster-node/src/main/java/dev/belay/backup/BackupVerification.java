@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 
 /**
  * The result of comparing a backup with its checksums.
+ *
  * @param problems a description of each damaged file
  */
 public record BackupVerification(Integrity result, List<String> problems) {
@@ -38,8 +39,9 @@ public record BackupVerification(Integrity result, List<String> problems) {
 
     /**
      * Verifies a backup, reusing earlier results.
+     *
      * @param resultCache the results by file, so that ancestors shared by several backups are read
-     * only once
+     *     only once
      */
     public static BackupVerification of(
             BackupDirectory backup,
@@ -52,17 +54,21 @@ public record BackupVerification(Integrity result, List<String> problems) {
                 new TreeMap<Path, Checksum>(
                         Comparator.comparing(Path::getFileName)
                                 .thenComparing(Comparator.reverseOrder()));
-        checksums(backup).forEach((name, checksum) -> files.put(backup.path().resolve(name), checksum));
+        checksums(backup)
+                .forEach((name, checksum) -> files.put(backup.path().resolve(name), checksum));
         if (problems.isEmpty()) {
             for (var ancestor : BackupChain.ancestors(backup)) {
-                checksums(ancestor).forEach((name, checksum) -> files.put(ancestor.path().resolve(name), checksum));
+                checksums(ancestor)
+                        .forEach((name, checksum) ->
+                                files.put(ancestor.path().resolve(name), checksum));
                 files.remove(ancestor.path().resolve(BackupDirectory.SPEC_FILE));
             }
             var blockListener =
                     Checksum.cumulativeProgress(
                             files.values().stream().mapToLong(Checksum::bytes).sum(), progress);
             files.forEach((file, checksum) ->
-                    resultCache.computeIfAbsent(file, _ -> findMismatch(file, checksum, blockListener))
+                    resultCache
+                            .computeIfAbsent(file, _ -> findMismatch(file, checksum, blockListener))
                             .map(problem ->
                                     file.startsWith(backup.path())
                                             ? problem
@@ -88,9 +94,11 @@ public record BackupVerification(Integrity result, List<String> problems) {
                 problems.add(
                         "it depends on the backup %s, which is missing".formatted(ancestor.name()));
             } else if (!ancestor.hasManifest()) {
-                problems.add(ancestorProblem(ancestor, BackupDirectory.MANIFEST_FILE + " is missing"));
+                problems.add(
+                        ancestorProblem(ancestor, BackupDirectory.MANIFEST_FILE + " is missing"));
             } else {
-                findMissingFilesIgnoringAncestors(ancestor).forEach(problem -> problems.add(ancestorProblem(ancestor, problem)));
+                findMissingFilesIgnoringAncestors(ancestor)
+                        .forEach(problem -> problems.add(ancestorProblem(ancestor, problem)));
             }
         }
         if (chain.size() >= BackupChain.MAX_LENGTH) {
@@ -125,7 +133,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
         var files = backup.manifest().map(BackupManifest::files).orElse(Map.of());
         if (!files.containsKey(BackupDirectory.SPEC_FILE)
                 || !files.keySet().containsAll(backup.imageNames())) {
-            return List.of(BackupDirectory.MANIFEST_FILE + " is invalid or does not list all files");
+            return List.of(
+                    BackupDirectory.MANIFEST_FILE + " is invalid or does not list all files");
         }
         var problems = new ArrayList<String>();
         files.forEach((name, checksum) -> {
@@ -159,7 +168,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
                         BackupChain.ancestors(backup).stream()
                                 .flatMap(chainMember ->
                                         findMismatch(chainMember, name, blockListener)
-                                                .map(problem -> ancestorProblem(chainMember, problem))
+                                                .map(problem ->
+                                                        ancestorProblem(chainMember, problem))
                                                 .stream())
                                 .findFirst());
     }
@@ -170,7 +180,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
                 .flatMap(checksum -> findMismatch(backup.path().resolve(name), checksum, progress));
     }
 
-    private static Optional<String> findMismatch(Path file, Checksum expected, LongConsumer progress) {
+    private static Optional<String> findMismatch(
+            Path file, Checksum expected, LongConsumer progress) {
         try {
             return Checksum.of(file, progress).equals(expected)
                     ? Optional.empty()

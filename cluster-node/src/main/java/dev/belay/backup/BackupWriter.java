@@ -56,7 +56,9 @@ public final class BackupWriter {
         this.vm = vm;
         this.parameters = parameters;
         var requestedPath = Path.of(parameters.directory());
-        series = context.map(backupContext -> new BackupSeries(requestedPath.resolveSibling(""), vm, backupContext));
+        series =
+                context.map(backupContext ->
+                        new BackupSeries(requestedPath.resolveSibling(""), vm, backupContext));
 
         path = reserveDirectory(requestedPath);
         draft = new BackupDirectory(unfinishedPath(path));
@@ -105,6 +107,7 @@ public final class BackupWriter {
     /**
      * Verifies the parent's whole chain, and falls back to a full backup if the chain is damaged.
      * This method may run on another thread.
+     *
      * @return the reason for the fallback, if any
      */
     public Optional<String> verifyParent(Consumer<ByteCount> progress) {
@@ -119,7 +122,8 @@ public final class BackupWriter {
         parent = Optional.empty();
         return Optional.of(
                 "%s is damaged (%s), so this is a full backup"
-                        .formatted(parentBackup.name(), String.join("; ", verification.problems())));
+                        .formatted(
+                                parentBackup.name(), String.join("; ", verification.problems())));
     }
 
     /**

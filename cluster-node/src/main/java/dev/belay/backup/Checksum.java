@@ -16,8 +16,9 @@ public record Checksum(long bytes, String sha256) {
 
     /**
      * Computes the checksum of a file.
+     *
      * @param progress receives the length of each block that is read; may throw an exception to
-     * cancel the computation
+     *     cancel the computation
      */
     public static Checksum of(Path file, LongConsumer progress) throws IOException {
         try (var in = Files.newInputStream(file)) {
@@ -38,6 +39,7 @@ public record Checksum(long bytes, String sha256) {
      */
     public static LongConsumer cumulativeProgress(long total, Consumer<ByteCount> progress) {
         var bytesRead = new AtomicLong();
-        return blockLength -> progress.accept(new ByteCount(bytesRead.addAndGet(blockLength), total));
+        return blockLength ->
+                progress.accept(new ByteCount(bytesRead.addAndGet(blockLength), total));
     }
 }

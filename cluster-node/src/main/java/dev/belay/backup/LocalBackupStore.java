@@ -1,8 +1,8 @@
 package dev.belay.backup;
 
-import dev.belay.job.ProgressLine;
-import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
@@ -81,8 +81,9 @@ public final class LocalBackupStore implements BackupStore {
             // Snapshots sort first, so that the limit drops ordinary backups rather than snapshots.
             return backups.stream()
                     .sorted(
-                            Comparator.comparing((Map.Entry<BackupDirectory, BackupManifest> entry) ->
-                                            entry.getValue().snapshot().isPresent())
+                            Comparator.comparing(
+                                            (Map.Entry<BackupDirectory, BackupManifest> entry) ->
+                                                    entry.getValue().snapshot().isPresent())
                                     .thenComparing(entry -> entry.getValue().created())
                                     .reversed())
                     .limit(MAX_LISTED)
@@ -105,7 +106,9 @@ public final class LocalBackupStore implements BackupStore {
     @Override
     public CompletionStage<GuestChannel> verify(String directory) {
         var backup = new BackupDirectory(Path.of(directory));
-        var job = new ProgressJob("verify " + backup.name(), runningJob -> verify(backup, runningJob));
+        var job =
+                new ProgressJob(
+                        "verify " + backup.name(), runningJob -> verify(backup, runningJob));
         return CompletableFuture.completedFuture(new ProgressChannel(job));
     }
 
@@ -124,7 +127,10 @@ public final class LocalBackupStore implements BackupStore {
     private static void requireIntact(BackupDirectory backup, ProgressJob job) throws IOException {
         try (var verification =
                 new BackgroundVerification(progress ->
-                        Optional.of(String.join("; ", BackupVerification.of(backup, progress).problems()))
+                        Optional.of(
+                                        String.join(
+                                                "; ",
+                                                BackupVerification.of(backup, progress).problems()))
                                 .filter(text -> !text.isEmpty()))) {
             var damage = verification.await(count -> job.reportBytes(count.done(), count.total()));
             if (damage.isPresent()) {

@@ -79,8 +79,7 @@ public final class CliCommands {
         if (args.size() > 1
                 && Set.of("server", "image", "user", "token").contains(args.getFirst())) {
             args.set(
-                    1,
-                    Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));
+                    1, Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));
         }
         // Skip the screenshot command, whose -o option takes a file name.
         for (int i = 0; i < args.size() && !args.contains("screenshot"); i++) {

@@ -16,9 +16,10 @@ import picocli.CommandLine.UnmatchedArgumentException;
 final class UsageErrorHandler implements IParameterExceptionHandler {
     /**
      * A suggestion for unknown subcommands of a command group.
+     *
      * @param aliases the unsupported names that trigger this suggestion, separated by spaces
      * @param replacement the equivalent subcommand, or a full sentence if no single subcommand is
-     * equivalent
+     *     equivalent
      */
     private record Suggestion(String group, String aliases, String replacement) {}
 
@@ -28,13 +29,15 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
                     new Suggestion("vm", "ssh", "terminal <name>"),
                     new Suggestion("vm", "ps all", "list"),
                     new Suggestion("vm", "info get status describe inspect dominfo", "show <name>"),
-                    new Suggestion("vm", "new add define import apply deploy launch", "create <file>"),
+                    new Suggestion(
+                            "vm", "new add define import apply deploy launch", "create <file>"),
                     new Suggestion("vm", "run boot up poweron power-on resume", "start <name>"),
                     new Suggestion("vm", "shutdown halt down poweroff power-off", "stop <name>"),
                     new Suggestion("vm", "destroy kill terminate", "stop <name> --kill"),
                     new Suggestion("vm", "remove undefine purge", "delete <name>"),
                     new Suggestion("vm", "log serial tail attach dmesg", "logs <name>"),
-                    new Suggestion("vm", "set update modify reconfigure resize scale", "change <name>"),
+                    new Suggestion(
+                            "vm", "set update modify reconfigure resize scale", "change <name>"),
                     new Suggestion(
                             "vm",
                             "rename",
@@ -95,22 +98,30 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
     private static String remedy(CommandLine commandLine, String unknownCommand) {
         var name = commandLine.getCommandSpec().qualifiedName();
         return suggestionFor(commandLine, unknownCommand)
-                .or(() -> Spelling.closestMatch(unknownCommand, commandLine.getSubcommands().keySet()))
+                .or(() ->
+                        Spelling.closestMatch(
+                                unknownCommand, commandLine.getSubcommands().keySet()))
                 .map(replacement ->
-                        replacement.contains("belay ") ? replacement : "Did you mean: %s %s".formatted(name, replacement))
+                        replacement.contains("belay ")
+                                ? replacement
+                                : "Did you mean: %s %s".formatted(name, replacement))
                 .orElseGet(() ->
-                        "Available commands: " + String.join(", ", commandLine.getSubcommands().keySet()));
+                        "Available commands: "
+                                + String.join(", ", commandLine.getSubcommands().keySet()));
     }
 
     private static Optional<String> suggestionFor(CommandLine commandLine, String unknownCommand) {
         return SUGGESTIONS.stream()
                 .filter(suggestion -> suggestion.group().equals(commandLine.getCommandName()))
                 .filter(suggestion ->
-                        List.of(suggestion.aliases().split(" ")).contains(unknownCommand.toLowerCase(Locale.ROOT)))
+                        List.of(suggestion.aliases().split(" "))
+                                .contains(unknownCommand.toLowerCase(Locale.ROOT)))
                 .map(Suggestion::replacement)
                 .filter(replacement ->
                         replacement.contains("belay ")
-                                || commandLine.getSubcommands().containsKey(replacement.split(" ")[0]))
+                                || commandLine
+                                        .getSubcommands()
+                                        .containsKey(replacement.split(" ")[0]))
                 .findFirst();
     }
 }

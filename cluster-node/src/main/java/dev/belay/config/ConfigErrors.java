@@ -17,11 +17,12 @@ public final class ConfigErrors {
 
     /**
      * One error and its location.
+     *
      * @param filePrefix the name of the included file followed by a comma, or empty if the error is
-     * in the main file
+     *     in the main file
      * @param line the line number, starting at 1, or 0 if the error is not on a specific line
      * @param isPermanent true if the file must be edited to fix the error; false if the error may
-     * clear by itself, for example when a disk is mounted late
+     *     clear by itself, for example when a disk is mounted late
      */
     private record ConfigError(String filePrefix, int line, String message, boolean isPermanent) {
         String format() {
@@ -64,7 +65,9 @@ public final class ConfigErrors {
         boolean isDefault = origin.resource() != null;
         errors.add(
                 new ConfigError(
-                        originFile == null || originFile.equals(mainFile) || isDefault ? "" : originFile + ", ",
+                        originFile == null || originFile.equals(mainFile) || isDefault
+                                ? ""
+                                : originFile + ", ",
                         isDefault ? 0 : Math.max(0, origin.lineNumber()),
                         message,
                         isPermanent));
@@ -80,7 +83,11 @@ public final class ConfigErrors {
             add(0, message);
         } else {
             var locationPrefix = origin.description() + ": ";
-            add(origin, message.startsWith(locationPrefix) ? message.substring(locationPrefix.length()) : message);
+            add(
+                    origin,
+                    message.startsWith(locationPrefix)
+                            ? message.substring(locationPrefix.length())
+                            : message);
         }
     }
 
@@ -100,7 +107,9 @@ public final class ConfigErrors {
     /** Returns the distinct error messages, sorted by file and line. */
     List<String> messages() {
         return errors.stream()
-                .sorted(Comparator.comparing(ConfigError::filePrefix).thenComparing(ConfigError::line))
+                .sorted(
+                        Comparator.comparing(ConfigError::filePrefix)
+                                .thenComparing(ConfigError::line))
                 .map(ConfigError::format)
                 .distinct()
                 .toList();
@@ -109,6 +118,10 @@ public final class ConfigErrors {
     /** Quotes text from the file, truncated and sanitized so that it fits on one log line. */
     static String quote(String text) {
         var sanitized = text.replaceAll("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]", "?");
-        return "'" + (sanitized.length() <= MAX_QUOTED_LENGTH ? sanitized : sanitized.substring(0, MAX_QUOTED_LENGTH) + "…") + "'";
+        return "'"
+                + (sanitized.length() <= MAX_QUOTED_LENGTH
+                        ? sanitized
+                        : sanitized.substring(0, MAX_QUOTED_LENGTH) + "…")
+                + "'";
     }
 }

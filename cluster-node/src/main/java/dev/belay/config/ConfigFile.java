@@ -18,10 +18,11 @@ import java.util.regex.Pattern;
 
 /**
  * A node's parsed and validated configuration.
+ *
  * @param config all settings, including defaults
  * @param nodes the cluster's nodes, including the local node
  * @param savedMembers this node's saved copy of the member list, or empty if the configuration
- * lists the nodes statically
+ *     lists the nodes statically
  */
 public record ConfigFile(
         Config config,
@@ -42,8 +43,9 @@ public record ConfigFile(
 
     /**
      * A file's text, with its encoding and line endings normalized.
+     *
      * @param isUnmodified true if normalization changed nothing. The HOCON parser can then read the
-     * file itself, which is required for relative includes.
+     *     file itself, which is required for relative includes.
      */
     private record Content(String text, boolean isUnmodified) {
         static Content of(byte[] bytes) {
@@ -61,6 +63,7 @@ public record ConfigFile(
 
     /**
      * Reads and validates a configuration file.
+     *
      * @throws InvalidConfigException if the file is unreadable or invalid
      */
     public static ConfigFile read(Path file) {
@@ -83,13 +86,17 @@ public record ConfigFile(
         var standalone = ConfigFactory.parseString(STANDALONE_CONFIG);
         var sourceName = "the environment";
         try {
-            return validate(standalone, STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
+            return validate(
+                    standalone, STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
         } catch (InvalidConfigException _) {
             // Invalid environment variables must not prevent the inspection. The node reports them
             // when it starts.
             var noEnvironment = ConfigResolveOptions.defaults().setUseSystemEnvironment(false);
             return validate(
-                    withDefaults(standalone).resolve(noEnvironment), STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
+                    withDefaults(standalone).resolve(noEnvironment),
+                    STANDALONE_CONFIG,
+                    sourceName,
+                    new ConfigErrors(sourceName));
         }
     }
 
@@ -129,7 +136,8 @@ public record ConfigFile(
         }
     }
 
-    private static ConfigFile validate(Config userConfig, String text, String sourceName, ConfigErrors errors) {
+    private static ConfigFile validate(
+            Config userConfig, String text, String sourceName, ConfigErrors errors) {
         try {
             var config = withDefaults(userConfig).resolve();
             var keyCheck = new KeyCheck(config, errors);
@@ -141,13 +149,22 @@ public record ConfigFile(
             var nodes = nodeListReader.read();
             // A name resolution error is transient, because it can be fixed in /etc/hosts without a
             // configuration change.
-            nodes.flatMap(new NameResolutionCheck(NameResolutionCheck::resolveWithTimeout)::validate)
-                    .ifPresent(reason -> errors.addTransient(config, "belay.cluster.nodes", reason));
-            var agents = FenceAgents.readAgent(config, nodes, nodeListReader.savedMembers().isEmpty(), errors);
+            nodes.flatMap(
+                            new NameResolutionCheck(NameResolutionCheck::resolveWithTimeout)
+                                    ::validate)
+                    .ifPresent(
+                            reason -> errors.addTransient(config, "belay.cluster.nodes", reason));
+            var agents =
+                    FenceAgents.readAgent(
+                            config, nodes, nodeListReader.savedMembers().isEmpty(), errors);
             var endpoint = EndpointSettings.read(config, errors);
             if (errors.isEmpty()) {
                 return new ConfigFile(
-                        config, nodes.orElseThrow(), nodeListReader.savedMembers(), agents, endpoint.orElseThrow());
+                        config,
+                        nodes.orElseThrow(),
+                        nodeListReader.savedMembers(),
+                        agents,
+                        endpoint.orElseThrow());
             }
         } catch (ConfigException e) {
             // An error that is already recorded, such as a value of the wrong type, can make later

@@ -12,11 +12,13 @@ import java.util.regex.Pattern;
  * Validates a duration setting. HOCON reads a number without a unit as milliseconds. Earlier Belay
  * versions accepted such numbers, so they are rejected only if the operator cannot have meant
  * milliseconds.
+ *
  * @param minUnitlessMillis the smallest positive number that is accepted without a unit
  * @param requiresWholeSeconds whether a number without a unit must also be a multiple of 1000. This
- * rejects 3600, which was probably meant as seconds.
+ *     rejects 3600, which was probably meant as seconds.
  */
-record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds) implements SettingType {
+record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
+        implements SettingType {
     private static final Pattern NUMBER_AND_UNIT =
             Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,9})?)\\s*(\\p{L}*)");
     private static final String DUMMY_KEY = "span";
@@ -66,18 +68,22 @@ record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds) imp
                 ? Optional.empty()
                 : Optional.of(
                         "unknown unit '%s'; use %s%s"
-                                .formatted(unit, number, suggestUnit(unit.toLowerCase(Locale.ROOT))));
+                                .formatted(
+                                        unit, number, suggestUnit(unit.toLowerCase(Locale.ROOT))));
     }
 
     private boolean isPlausibleAsMillis(double number) {
         return number == 0
                 || (number >= minUnitlessMillis
-                        && !(requiresWholeSeconds && number % Duration.ofSeconds(1).toMillis() != 0));
+                        && !(requiresWholeSeconds
+                                && number % Duration.ofSeconds(1).toMillis() != 0));
     }
 
     private static boolean isParsable(String text) {
         try {
-            return !ConfigFactory.parseMap(Map.of(DUMMY_KEY, text)).getDuration(DUMMY_KEY).isNegative();
+            return !ConfigFactory.parseMap(Map.of(DUMMY_KEY, text))
+                    .getDuration(DUMMY_KEY)
+                    .isNegative();
         } catch (ConfigException | ArithmeticException _) {
             return false;
         }

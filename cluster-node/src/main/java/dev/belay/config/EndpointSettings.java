@@ -2,8 +2,8 @@ package dev.belay.config;
 
 import com.typesafe.config.Config;
 import dev.belay.http.Endpoint;
-import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.SharedToken;
+import dev.belay.http.SharedTokenAuth;
 import dev.belay.tls.ServerCertificate;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -62,11 +62,13 @@ final class EndpointSettings {
             errors.add(
                     config,
                     certificateFile.isPresent() ? CERTIFICATE : CERTIFICATE_KEY,
-                    "%s must also be set".formatted(certificateFile.isPresent() ? CERTIFICATE_KEY : CERTIFICATE));
+                    "%s must also be set"
+                            .formatted(
+                                    certificateFile.isPresent() ? CERTIFICATE_KEY : CERTIFICATE));
             return Optional.empty();
         }
-        return certificateFile.flatMap(
-                file -> read(CERTIFICATE, () -> ServerCertificate.read(file, keyFile.orElseThrow())));
+        return certificateFile.flatMap(file ->
+                read(CERTIFICATE, () -> ServerCertificate.read(file, keyFile.orElseThrow())));
     }
 
     private Optional<Path> configuredFile(String setting) {

@@ -7,6 +7,7 @@ import java.util.TreeMap;
 
 /**
  * The configuration of a server's fence agent, the external program that powers the server off.
+ *
  * @param timeout the time limit for each invocation of the program
  * @param options the agent's options by name, exactly as written in the file
  */

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 /**
  * The fence agents configured in {@code belay.fencing.agents}. A fence agent is an external program
  * that powers off a failed server.
+ *
  * @param agents the agents, keyed by the server that they power off
  * @param unknownServers the configured server names that do not belong to any cluster node
  */
@@ -35,12 +36,16 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
 
     /**
      * Reads the agents and collects any errors.
+     *
      * @param nodes the cluster's nodes, or empty if the node list is invalid
      * @param hasStaticNodeList whether the configuration lists the nodes. Server names are checked
-     * for typos only in that case, because otherwise an unknown server may join later.
+     *     for typos only in that case, because otherwise an unknown server may join later.
      */
     static FenceAgents readAgent(
-            Config config, Optional<NodeDirectory> nodes, boolean hasStaticNodeList, ConfigErrors errors) {
+            Config config,
+            Optional<NodeDirectory> nodes,
+            boolean hasStaticNodeList,
+            ConfigErrors errors) {
         if (!(config.getValue(AGENTS) instanceof ConfigObject section)) {
             errors.add(config, AGENTS, "must have the form { <server> { program = … } }");
             return new FenceAgents(Map.of(), List.of());
@@ -57,9 +62,11 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                 errors.add(config, path, "must have the form { program = … }");
             }
         }
-        var unknownServers = nodes.map(directory -> findUnknownServers(section, directory)).orElse(List.of());
+        var unknownServers =
+                nodes.map(directory -> findUnknownServers(section, directory)).orElse(List.of());
         if (hasStaticNodeList) {
-            nodes.ifPresent(directory -> rejectMisspelledServers(config, section, unknownServers, directory, errors));
+            nodes.ifPresent(directory ->
+                    rejectMisspelledServers(config, section, unknownServers, directory, errors));
         }
         return new FenceAgents(agents, unknownServers);
     }
@@ -146,7 +153,8 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
         return timeout;
     }
 
-    private static Map<String, String> readOptions(Config config, String path, ConfigErrors errors) {
+    private static Map<String, String> readOptions(
+            Config config, String path, ConfigErrors errors) {
         var options = new TreeMap<String, String>();
         if (!config.hasPath(path)) {
             return options;

@@ -20,6 +20,7 @@ final class HoconTokens {
 
     /**
      * One token.
+     *
      * @param text the token's text, without enclosing double quotes
      * @param isAdjacent whether the token follows the previous token without whitespace
      */

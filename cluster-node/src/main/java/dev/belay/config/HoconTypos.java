@@ -16,7 +16,8 @@ final class HoconTypos {
     /**
      * These values are complete, so a {@code #} directly after them is assumed to start a comment.
      */
-    private static final Pattern NUMBER_OR_BOOLEAN = Pattern.compile("[0-9]+[a-z]*|true|false|on|off|yes|no");
+    private static final Pattern NUMBER_OR_BOOLEAN =
+            Pattern.compile("[0-9]+[a-z]*|true|false|on|off|yes|no");
 
     /** Characters that HOCON reserves in unquoted strings. */
     private static final Pattern RESERVED_CHARACTER = Pattern.compile("[?!@*&\\\\^`]|\\$(?!\\{)");
@@ -33,6 +34,7 @@ final class HoconTypos {
 
     /**
      * A brace or bracket that has not been closed yet.
+     *
      * @param key the setting whose value starts with this bracket
      */
     private record OpenBracket(String symbol, int line, String key) {
@@ -87,7 +89,9 @@ final class HoconTypos {
         // An accidental comment or unclosed string swallows the braces on the rest of its line, so
         // report an unclosed bracket only if there is no other error.
         if (!openBrackets.isEmpty() && syntaxErrors.isEmpty() && silentErrors.isEmpty()) {
-            syntaxErrors.add(openBrackets.peek().line(), "unclosed %s".formatted(openBrackets.peek().symbol()));
+            syntaxErrors.add(
+                    openBrackets.peek().line(),
+                    "unclosed %s".formatted(openBrackets.peek().symbol()));
         }
     }
 
@@ -107,7 +111,9 @@ final class HoconTypos {
         } else if (openBrackets.isEmpty() && !isAfterSeparator && token.isSymbol("[")) {
             syntaxErrors.add(token.line(), "unexpected [; all settings must be inside belay { … }");
         }
-        openBrackets.push(new OpenBracket(token.text(), token.line(), isAfterSeparator ? key : joinedWords()));
+        openBrackets.push(
+                new OpenBracket(
+                        token.text(), token.line(), isAfterSeparator ? key : joinedWords()));
         resetEntry();
     }
 
@@ -122,7 +128,9 @@ final class HoconTypos {
             return;
         }
         if (openBrackets.peek().isList() != isList) {
-            syntaxErrors.add(openBrackets.peek().line(), "unclosed %s".formatted(openBrackets.peek().symbol()));
+            syntaxErrors.add(
+                    openBrackets.peek().line(),
+                    "unclosed %s".formatted(openBrackets.peek().symbol()));
             openBrackets.pop();
         }
         openBrackets.poll();
@@ -161,7 +169,8 @@ final class HoconTypos {
 
     private void onComment(Token token) {
         var lastWord = words.isEmpty() ? token : words.getLast();
-        boolean looksComplete = NUMBER_OR_BOOLEAN.matcher(lastWord.text()).matches() && !isFenceAgentOption();
+        boolean looksComplete =
+                NUMBER_OR_BOOLEAN.matcher(lastWord.text()).matches() && !isFenceAgentOption();
         if (isInValue() && token.isAdjacent() && lastWord.kind() == Kind.WORD && !looksComplete) {
             silentErrors.add(
                     token.line(),
@@ -209,7 +218,9 @@ final class HoconTypos {
         if (firstWord.kind() == Kind.WORD
                 && lastWord.kind() == Kind.WORD
                 && hasNonHoconQuotes(firstWord.text(), lastWord.text())) {
-            silentErrors.add(firstWord.line(), needsQuotesMessage("other quotation marks become part of the value"));
+            silentErrors.add(
+                    firstWord.line(),
+                    needsQuotesMessage("other quotation marks become part of the value"));
         }
         for (var word : words) {
             if (word.text().indexOf(REPLACEMENT_CHARACTER) >= 0) {
@@ -220,7 +231,8 @@ final class HoconTypos {
             }
             var reserved = RESERVED_CHARACTER.matcher(word.text());
             if (word.kind() == Kind.WORD && reserved.find()) {
-                syntaxErrors.add(word.line(), needsQuotesMessage("it contains " + reserved.group()));
+                syntaxErrors.add(
+                        word.line(), needsQuotesMessage("it contains " + reserved.group()));
             }
         }
     }

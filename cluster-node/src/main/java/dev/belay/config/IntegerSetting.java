@@ -6,7 +6,8 @@ import java.util.regex.Pattern;
 /** Validates an integer within a range. HOCON itself would silently truncate a fraction. */
 record IntegerSetting(long min, long max) implements SettingType {
     private static final Pattern INTEGER = Pattern.compile("-?[0-9]{1,18}");
-    private static final Pattern WITH_THOUSANDS_SEPARATORS = Pattern.compile("([0-9]{1,3})((?:[.,_' ][0-9]{3})+)");
+    private static final Pattern WITH_THOUSANDS_SEPARATORS =
+            Pattern.compile("([0-9]{1,3})((?:[.,_' ][0-9]{3})+)");
 
     @Override
     public Optional<String> validate(String text) {
@@ -14,8 +15,7 @@ record IntegerSetting(long min, long max) implements SettingType {
             long number = Long.parseLong(text.strip());
             return number >= min && number <= max
                     ? Optional.empty()
-                    : Optional.of(
-                            "must be between %d and %d, not %d".formatted(min, max, number));
+                    : Optional.of("must be between %d and %d, not %d".formatted(min, max, number));
         }
         var separatorMatcher = WITH_THOUSANDS_SEPARATORS.matcher(text.strip());
         return Optional.of(

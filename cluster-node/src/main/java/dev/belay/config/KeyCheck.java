@@ -13,6 +13,7 @@ import java.util.regex.Pattern;
 
 /**
  * Checks that every setting is known, is in the right section and has a valid value.
+ *
  * @param config the configuration, resolved with defaults and environment variables
  */
 record KeyCheck(Config config, ConfigErrors errors) {
@@ -22,6 +23,7 @@ record KeyCheck(Config config, ConfigErrors errors) {
     /**
      * Rejects keys outside {@code belay { }}, where they would have no effect. A key is exempt if
      * it configures a library or is used in a substitution.
+     *
      * @param text the content of the configuration file
      */
     void checkTopLevelKeys(String text) {
@@ -41,8 +43,7 @@ record KeyCheck(Config config, ConfigErrors errors) {
      * setting groups, such as {@code http}, must be excluded.
      */
     private static boolean isLibraryKey(String key) {
-        return !KnownKeys.isGroup(key)
-                && ConfigFactory.defaultReference().root().containsKey(key);
+        return !KnownKeys.isGroup(key) && ConfigFactory.defaultReference().root().containsKey(key);
     }
 
     private static boolean isUsedInSubstitution(String key, String text) {
@@ -77,7 +78,8 @@ record KeyCheck(Config config, ConfigErrors errors) {
                         .validate(config.getString(path))
                         .ifPresent(error ->
                                 errors.add(
-                                        value.origin(), path + environmentHint(value) + ": " + error));
+                                        value.origin(),
+                                        path + environmentHint(value) + ": " + error));
             } else {
                 errors.add(value.origin(), path + ": must be a single value");
             }
@@ -111,7 +113,8 @@ record KeyCheck(Config config, ConfigErrors errors) {
         }
         var text = String.valueOf(value.unwrapped());
         return System.getenv().entrySet().stream()
-                .filter(variable -> variable.getKey().startsWith("BELAY_") && variable.getValue().equals(text))
+                .filter(variable ->
+                        variable.getKey().startsWith("BELAY_") && variable.getValue().equals(text))
                 .findFirst()
                 .map(variable -> " (from environment variable %s)".formatted(variable.getKey()))
                 .orElse("");

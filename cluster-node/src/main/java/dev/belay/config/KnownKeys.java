@@ -55,7 +55,12 @@ final class KnownKeys {
                 "cluster.port",
                 "cluster.lifeline-port",
                 "cluster.replica-lifeline-port");
-        register(SettingType.port(), "journal.port", "detour.port", "cluster.join-port", "tunnel.port");
+        register(
+                SettingType.port(),
+                "journal.port",
+                "detour.port",
+                "cluster.join-port",
+                "tunnel.port");
         register(SettingType.any(), "tunnel.program");
         register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote");
         register(SettingType.oneOf("3", "5", "0"), "cluster.voters");
@@ -70,7 +75,10 @@ final class KnownKeys {
                 "detour.trust-after",
                 "lease.duration");
         register(DurationSetting.ofSeconds(), "membership.confirm-refused", "membership.absent");
-        register(DurationSetting.ofMillis(100), "cluster.look-before-founding", "cluster.version-after");
+        register(
+                DurationSetting.ofMillis(100),
+                "cluster.look-before-founding",
+                "cluster.version-after");
         register(DurationSetting.ofMillis(100).orOff(), "fencing.after-silence");
         register(
                 DurationSetting.ofMillis(10),
@@ -86,7 +94,10 @@ final class KnownKeys {
                 "membership.confirm-silent",
                 "mirror.silence",
                 "lockstep.silence");
-        register(DurationSetting.ofMillis(10), "lockstep.checkpoint-delay", "lockstep.latency-budget");
+        register(
+                DurationSetting.ofMillis(10),
+                "lockstep.checkpoint-delay",
+                "lockstep.latency-budget");
         register(
                 DurationSetting.ofMillis(10),
                 "lockstep.checkpoint-delay-min",
@@ -121,9 +132,11 @@ final class KnownKeys {
 
     /** Returns a "Did you mean" suffix for an unknown key, or "" if there is no good match. */
     static String suggestionFor(String unknownKey) {
-        var normalizedKey = unknownKey.replaceAll("['\"]", "").replace('_', '-').toLowerCase(Locale.ROOT);
+        var normalizedKey =
+                unknownKey.replaceAll("['\"]", "").replace('_', '-').toLowerCase(Locale.ROOT);
         var knownKeys =
-                java.util.stream.Stream.concat(SCALAR_TYPES.keySet().stream(), STRUCTURED_KEYS.stream())
+                java.util.stream.Stream.concat(
+                                SCALAR_TYPES.keySet().stream(), STRUCTURED_KEYS.stream())
                         .toList();
         var suggestions =
                 Spelling.closestMatch(normalizedKey, knownKeys)
@@ -136,7 +149,8 @@ final class KnownKeys {
                         .collect(Collectors.joining(" or ", ". Did you mean ", "?"));
     }
 
-    private static List<String> keysWithSameLastSegment(String normalizedKey, List<String> knownKeys) {
+    private static List<String> keysWithSameLastSegment(
+            String normalizedKey, List<String> knownKeys) {
         var lastSegment = normalizedKey.substring(normalizedKey.lastIndexOf('.') + 1);
         return knownKeys.stream().filter(key -> key.endsWith("." + lastSegment)).sorted().toList();
     }

@@ -9,6 +9,7 @@ import java.util.stream.Stream;
 
 /**
  * The settings for sending alerts by mail ({@code belay.alerts.mail}).
+ *
  * @param server the SMTP server
  * @param user the login name, or empty if the server requires no login
  */
@@ -96,7 +97,8 @@ public record MailAccount(
                 .isEmpty();
     }
 
-    private static void requireBothOrNeither(Config config, ConfigErrors errors, String firstKey, String secondKey) {
+    private static void requireBothOrNeither(
+            Config config, ConfigErrors errors, String firstKey, String secondKey) {
         boolean hasFirst = !setting(config, firstKey).isEmpty();
         if (hasFirst == setting(config, secondKey).isEmpty()) {
             errors.add(

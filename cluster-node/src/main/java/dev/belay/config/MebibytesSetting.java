@@ -12,7 +12,8 @@ import java.util.regex.Pattern;
 final class MebibytesSetting implements SettingType {
     private static final Pattern WITH_UNIT =
             Pattern.compile("([0-9]{1,6})\\s*([MGT])(i?B)?", Pattern.CASE_INSENSITIVE);
-    private static final SettingType NUMBER = new IntegerSetting(Integer.MIN_VALUE, Integer.MAX_VALUE);
+    private static final SettingType NUMBER =
+            new IntegerSetting(Integer.MIN_VALUE, Integer.MAX_VALUE);
 
     @Override
     public Optional<String> validate(String text) {
@@ -21,7 +22,8 @@ final class MebibytesSetting implements SettingType {
                 ? Optional.of(
                         "the value is in MiB and takes no unit; use %d instead of %s"
                                 .formatted(
-                                        Long.parseLong(matcher.group(1)) << shiftToMiB(matcher.group(2)),
+                                        Long.parseLong(matcher.group(1))
+                                                << shiftToMiB(matcher.group(2)),
                                         text.strip()))
                 : NUMBER.validate(text);
     }

@@ -14,6 +14,7 @@ import java.util.function.Function;
  * Reports an error if this node's host name resolves to a loopback address, which other nodes
  * cannot reach. The mistake is common, because Debian's installer maps the host name to 127.0.1.1
  * in /etc/hosts.
+ *
  * @param lookup resolves a name; returns empty if the name is unknown or the lookup times out
  */
 record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
@@ -24,7 +25,8 @@ record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
 
     static Optional<InetAddress> resolveWithTimeout(String name) {
         return CompletableFuture.supplyAsync(() -> resolve(name), Thread::startVirtualThread)
-                .completeOnTimeout(Optional.empty(), LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .completeOnTimeout(
+                        Optional.empty(), LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
     }
 

@@ -118,7 +118,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
         if (entries.size() < values.size()) {
             return Optional.empty();
         }
-        boolean isValid = checkCounts(entries) & checkUnique(entries) & checkLoopbackAddresses(entries);
+        boolean isValid =
+                checkCounts(entries) & checkUnique(entries) & checkLoopbackAddresses(entries);
         var nodes = entries.stream().map(Entry::node).toList();
         return hasName
                 ? findSelf(nodes).filter(_ -> isValid).map(self -> new NodeDirectory(self, nodes))
@@ -151,7 +152,9 @@ record NodeListReader(Config config, ConfigErrors errors) {
                         "%s: a node%s has no %s"
                                 .formatted(
                                         NODES,
-                                        fields.containsKey(NAME) ? ", " + fields.get(NAME) + "," : "",
+                                        fields.containsKey(NAME)
+                                                ? ", " + fields.get(NAME) + ","
+                                                : "",
                                         key));
                 isValid = false;
             }
@@ -183,7 +186,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
 
     private static Optional<String> validateField(Config entry, String key, ConfigValue value) {
         if (!ALLOWED_KEYS.contains(key)) {
-            return Optional.of("unknown node setting '%s'%s".formatted(key, hintForUnknownKey(key)));
+            return Optional.of(
+                    "unknown node setting '%s'%s".formatted(key, hintForUnknownKey(key)));
         }
         var text =
                 switch (value.valueType()) {
@@ -251,7 +255,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 & checkUnique(entries, ADDRESS, Node::address);
     }
 
-    private boolean checkUnique(List<Entry> entries, String fieldName, Function<Node, String> getter) {
+    private boolean checkUnique(
+            List<Entry> entries, String fieldName, Function<Node, String> getter) {
         var seen = new ArrayList<String>();
         boolean isValid = true;
         for (var entry : entries) {

@@ -3,10 +3,10 @@ package dev.belay.config;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
-import dev.belay.cluster.version.BuildVersion;
-import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.liveness.LivenessPort;
+import dev.belay.cluster.version.BuildVersion;
 import dev.belay.decision.replica.CheckpointDelayPolicy;
 import dev.belay.decision.server.ServerLiveness;
 import dev.belay.http.Endpoint;
@@ -43,6 +43,7 @@ public final class NodeSettings {
 
     /**
      * Reads and validates a configuration file.
+     *
      * @throws InvalidConfigException if the file is unreadable or invalid
      */
     public static NodeSettings load(Path file) {
@@ -115,7 +116,9 @@ public final class NodeSettings {
         // half of the host's memory, assume that dom0_mem limits it, so guests get the remainder.
         // Otherwise dom0 gives up memory on demand, so guests can use all of it.
         long usableMiB =
-                XenHost.memoryMiB().map(hostMiB -> physicalMiB < hostMiB / 2 ? hostMiB - physicalMiB : hostMiB).orElse(physicalMiB);
+                XenHost.memoryMiB()
+                        .map(hostMiB -> physicalMiB < hostMiB / 2 ? hostMiB - physicalMiB : hostMiB)
+                        .orElse(physicalMiB);
         return (int) Math.max(0, usableMiB - 1024);
     }
 
@@ -296,7 +299,8 @@ public final class NodeSettings {
             return Optional.empty();
         }
         var configured = stringValue("lockstep.proofs");
-        return Optional.of(configured.isEmpty() ? dataDir().resolve("proofs") : Path.of(configured));
+        return Optional.of(
+                configured.isEmpty() ? dataDir().resolve("proofs") : Path.of(configured));
     }
 
     /**

@@ -20,10 +20,11 @@ import java.util.Optional;
 /**
  * A node's local copy of the cluster's member list. The node needs this copy at startup, before it
  * can read the authoritative list in the journal (the cluster's Raft log).
+ *
  * @param isFounding whether this node is creating the cluster and has not yet written the list to
- * the journal
+ *     the journal
  * @param raftId this node's current Raft ID, or empty if it is not a voter. It may differ from the
- * ID in {@code nodes}.
+ *     ID in {@code nodes}.
  * @param revision how often the list had changed when this copy was made
  */
 public record SavedMembers(
@@ -43,7 +44,8 @@ public record SavedMembers(
 
     /** Returns the initial list for a node that has just joined. */
     public static SavedMembers fromJoinResponse(ServerName name, Config response) {
-        var nodes = response.getConfigList("nodes").stream().map(SavedMembers::parseMember).toList();
+        var nodes =
+                response.getConfigList("nodes").stream().map(SavedMembers::parseMember).toList();
         var raftId =
                 nodes.stream()
                         .filter(node -> node.name().equals(name))

@@ -76,7 +76,8 @@ record SettingConstraints(Config config, ConfigErrors errors) {
                     "must be a dedicated directory on another disk, but %s contains the node's data (belay.node.data-dir is %s). Remove disks-dir to keep everything on one disk"
                             .formatted(disksDir.normalize(), dataDir));
         } else if (disksDir.normalize().startsWith(dataDir)
-                && RESERVED_DIRECTORIES.contains(dataDir.relativize(disksDir.normalize()).getName(0).toString())) {
+                && RESERVED_DIRECTORIES.contains(
+                        dataDir.relativize(disksDir.normalize()).getName(0).toString())) {
             errors.add(
                     config,
                     key,
@@ -108,7 +109,9 @@ record SettingConstraints(Config config, ConfigErrors errors) {
                         config,
                         key,
                         "%d ms must be less than belay.lease.duration (%d ms)"
-                                .formatted(validatedDuration(key).toMillis(), leaseDuration.toMillis()));
+                                .formatted(
+                                        validatedDuration(key).toMillis(),
+                                        leaseDuration.toMillis()));
             }
         }
     }
@@ -133,7 +136,8 @@ record SettingConstraints(Config config, ConfigErrors errors) {
     private void checkHeartbeatTimeouts() {
         var leaseDuration = validatedDuration("belay.lease.duration");
         var lockstepTimeout = validatedDuration("belay.lockstep.silence");
-        if (!lockstepTimeout.isPositive() || lockstepTimeout.multipliedBy(2).compareTo(leaseDuration) > 0) {
+        if (!lockstepTimeout.isPositive()
+                || lockstepTimeout.multipliedBy(2).compareTo(leaseDuration) > 0) {
             errors.add(
                     config,
                     "belay.lockstep.silence",
@@ -146,7 +150,9 @@ record SettingConstraints(Config config, ConfigErrors errors) {
                     config,
                     "belay.mirror.silence",
                     "must be at least %d ms, not %d ms"
-                            .formatted(MIN_MIRROR_HEARTBEAT_TIMEOUT.toMillis(), mirrorTimeout.toMillis()));
+                            .formatted(
+                                    MIN_MIRROR_HEARTBEAT_TIMEOUT.toMillis(),
+                                    mirrorTimeout.toMillis()));
         }
     }
 

@@ -12,6 +12,7 @@ interface SettingType {
 
     /**
      * Validates a value.
+     *
      * @param text the value as written in the file, without quotes
      * @return an error message to print after the setting's name, or empty if the value is valid
      */

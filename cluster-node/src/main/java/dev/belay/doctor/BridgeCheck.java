@@ -20,6 +20,7 @@ import java.util.stream.Collectors;
 
 /**
  * Checks the bridges that connect VMs to their clients.
+ *
  * @param uplinks the configured client-facing NIC of each bridge
  */
 record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Check {
@@ -43,7 +44,12 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
     private BridgeView readView() {
         try {
             return new BridgeView(
-                    LinkTable.read(READ_TIMEOUT), tapNames, uplinks, Optional.empty(), true, Map.of());
+                    LinkTable.read(READ_TIMEOUT),
+                    tapNames,
+                    uplinks,
+                    Optional.empty(),
+                    true,
+                    Map.of());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -54,12 +60,15 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
         var view = readView();
         return view.bridges().stream()
                 .filter(name ->
-                        view.link(name).filter(bridge -> !view.uplinkCandidates(bridge).isEmpty()).isPresent())
+                        view.link(name)
+                                .filter(bridge -> !view.uplinkCandidates(bridge).isEmpty())
+                                .isPresent())
                 .collect(Collectors.toSet());
     }
 
     /**
      * Evaluates all bridges except those that Belay created.
+     *
      * @param forwardingDelay returns how long STP blocks a new port on the named bridge
      */
     static List<Finding> evaluate(BridgeView view, Function<String, Duration> forwardingDelay) {
@@ -70,9 +79,14 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
                         .flatMap(name -> view.link(name).stream())
                         .toList();
         if (bridges.isEmpty()) {
-            return List.of(Finding.bad(SUBJECT, "No bridge found, so VMs have no network.", CREATE_BRIDGE_REMEDY));
+            return List.of(
+                    Finding.bad(
+                            SUBJECT,
+                            "No bridge found, so VMs have no network.",
+                            CREATE_BRIDGE_REMEDY));
         }
-        var bridgesWithoutNic = bridges.stream().filter(bridge -> view.uplinkCandidates(bridge).isEmpty()).toList();
+        var bridgesWithoutNic =
+                bridges.stream().filter(bridge -> view.uplinkCandidates(bridge).isEmpty()).toList();
         var findings = new ArrayList<Finding>();
         for (var bridge : bridges) {
             if (!bridgesWithoutNic.contains(bridge)) {
@@ -80,7 +94,8 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
             }
         }
         if (!bridgesWithoutNic.isEmpty()) {
-            var bridgeNames = bridgesWithoutNic.stream().map(Link::name).collect(Collectors.joining(", "));
+            var bridgeNames =
+                    bridgesWithoutNic.stream().map(Link::name).collect(Collectors.joining(", "));
             findings.add(
                     findings.isEmpty()
                             ? Finding.bad(

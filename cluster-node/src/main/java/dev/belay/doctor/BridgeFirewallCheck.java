@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 /**
  * Checks whether the firewall drops traffic between VMs and their clients. The firewall sees
  * bridged traffic only if bridge netfilter is enabled, for example by Docker.
+ *
  * @param bridges supplies the client-facing bridges; called only if there are rules to evaluate
  */
 record BridgeFirewallCheck(Supplier<Set<String>> bridges) implements Check {
@@ -38,7 +39,9 @@ record BridgeFirewallCheck(Supplier<Set<String>> bridges) implements Check {
 
     /** Returns a finding for each nftables table that drops traffic on the bridges. */
     static List<Finding> evaluate(String rules, Set<String> bridges) {
-        return ForwardRules.findBlockingTables(rules, bridges).stream().map(BridgeFirewallCheck::droppedTrafficFinding).toList();
+        return ForwardRules.findBlockingTables(rules, bridges).stream()
+                .map(BridgeFirewallCheck::droppedTrafficFinding)
+                .toList();
     }
 
     private static Finding droppedTrafficFinding(String table) {

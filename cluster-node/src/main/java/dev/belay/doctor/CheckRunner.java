@@ -15,15 +15,17 @@ import java.util.function.Consumer;
 
 /**
  * Runs diagnostic checks concurrently, with an overall timeout.
+ *
  * @param progressInterval how often the pending checks are reported
  * @param maxIntervals the timeout as a number of progress intervals. The runner waits longer if a
- * pending check enforces its own timeout.
+ *     pending check enforces its own timeout.
  */
 record CheckRunner(Duration progressInterval, int maxIntervals) {
     private static final Duration SHUTDOWN_TIMEOUT = Duration.ofMillis(500);
 
     /**
      * Runs the checks and returns their findings, worst first.
+     *
      * @param progressListener receives the subjects of the pending checks
      */
     List<Finding> run(List<Check> checks, Consumer<List<String>> progressListener)
@@ -66,7 +68,8 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
             throws InterruptedException {
         var allDone = CompletableFuture.allOf(results.values().toArray(CompletableFuture[]::new));
         for (int elapsedIntervals = 0;
-                elapsedIntervals < maxIntervals || pendingChecks(results).stream().anyMatch(Check::hasOwnTimeout);
+                elapsedIntervals < maxIntervals
+                        || pendingChecks(results).stream().anyMatch(Check::hasOwnTimeout);
                 elapsedIntervals++) {
             try {
                 allDone.get(progressInterval.toMillis(), TimeUnit.MILLISECONDS);

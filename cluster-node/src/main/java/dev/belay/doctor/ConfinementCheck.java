@@ -2,11 +2,11 @@ package dev.belay.doctor;
 
 import dev.belay.qemu.Confinement;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.qemu.replica.LibvirtGuest;
 import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Optional;
@@ -34,7 +34,8 @@ record ConfinementCheck(QemuSettings settings) implements Check {
                             "Remove that setting."));
         }
         if (!ProcessPrivileges.current().isRoot()
-                || !Stream.of(settings.watchdog(), settings.qemuBinary()).allMatch(Files::isExecutable)) {
+                || !Stream.of(settings.watchdog(), settings.qemuBinary())
+                        .allMatch(Files::isExecutable)) {
             // Other checks report missing privileges and missing programs.
             return List.of();
         }
@@ -77,7 +78,8 @@ record ConfinementCheck(QemuSettings settings) implements Check {
         return !files.grants(role).isConfined()
                 && WatchdogStatus.read(files.watchdogStatus(role))
                         .filter(status ->
-                                new ProcessId(status.childPid(), status.childStartTicks()).isAlive())
+                                new ProcessId(status.childPid(), status.childStartTicks())
+                                        .isAlive())
                         .isPresent();
     }
 }

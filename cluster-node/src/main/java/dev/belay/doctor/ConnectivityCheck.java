@@ -95,8 +95,9 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
 
     /**
      * Evaluates the probes of one node.
+     *
      * @param replicaLivenessPort a port that is open only while the node runs VMs. A refused
-     * connection to this port is not an error.
+     *     connection to this port is not an error.
      */
     static Finding evaluate(Node node, Map<Integer, PortStatus> statuses, int replicaLivenessPort) {
         var subject = "node " + node.name();
@@ -131,15 +132,20 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
                     "Allow TCP between all nodes (see " + Manual.pagePath("networking.md") + ").");
         }
         var refusedPorts =
-                portsWithStatus(PortStatus.REFUSED, statuses).stream().filter(port -> port != replicaLivenessPort).toList();
+                portsWithStatus(PortStatus.REFUSED, statuses).stream()
+                        .filter(port -> port != replicaLivenessPort)
+                        .toList();
         if (refusedPorts.isEmpty()) {
             return Finding.good(subject, "Running, and all ports are reachable.");
         }
         return statuses.entrySet().stream()
-                        .anyMatch(entry -> entry.getKey() != replicaLivenessPort && entry.getValue() == PortStatus.OPEN)
+                        .anyMatch(entry ->
+                                entry.getKey() != replicaLivenessPort
+                                        && entry.getValue() == PortStatus.OPEN)
                 ? Finding.bad(
                         subject,
-                        "Running, but refusing connections on port %s.".formatted(join(refusedPorts)),
+                        "Running, but refusing connections on port %s."
+                                .formatted(join(refusedPorts)),
                         "Unless the node has just started, a firewall is the cause. Allow TCP between all nodes.")
                 : Finding.poor(
                         subject,
@@ -147,7 +153,8 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
                         "On that machine, run: systemctl start belay-node. If the node is already running, a firewall is rejecting connections; allow TCP between all nodes.");
     }
 
-    private static List<Integer> portsWithStatus(PortStatus status, Map<Integer, PortStatus> statuses) {
+    private static List<Integer> portsWithStatus(
+            PortStatus status, Map<Integer, PortStatus> statuses) {
         return statuses.entrySet().stream()
                 .filter(entry -> entry.getValue() == status)
                 .map(Map.Entry::getKey)

@@ -29,10 +29,12 @@ final class DiskCheck implements Check {
 
     /**
      * The measured state of a directory.
+     *
      * @param settingKey the setting that configures the directory
      * @param writeLatency the duration of a small synchronous write, or empty if the write failed
      */
-    record Measurement(String settingKey, Path directory, long freeBytes, Optional<Duration> writeLatency) {}
+    record Measurement(
+            String settingKey, Path directory, long freeBytes, Optional<Duration> writeLatency) {}
 
     private final Path dataDir;
     private final Path disksDir;
@@ -52,7 +54,8 @@ final class DiskCheck implements Check {
         return Finding.bad(
                 SUBJECT,
                 "A small write to %s timed out. The disk is hung or extremely slow."
-                        .formatted(disksDir.equals(dataDir) ? dataDir : dataDir + " or " + disksDir),
+                        .formatted(
+                                disksDir.equals(dataDir) ? dataDir : dataDir + " or " + disksDir),
                 "Check the kernel log (journalctl -k) and replace the disk.");
     }
 
@@ -64,7 +67,8 @@ final class DiskCheck implements Check {
             var findings = new ArrayList<Finding>();
             findings.add(checkDirectory("belay.node.data-dir", dataDir, mounts, isRoot));
             if (!disksDir.equals(dataDir)) {
-                boolean isOnDataDisk = areDirectoriesOnSameDisk() && mounts.findMissingMount(disksDir).isEmpty();
+                boolean isOnDataDisk =
+                        areDirectoriesOnSameDisk() && mounts.findMissingMount(disksDir).isEmpty();
                 findings.add(
                         isOnDataDisk
                                 ? sameDiskFinding(disksDir)
@@ -76,8 +80,8 @@ final class DiskCheck implements Check {
         }
     }
 
-    private static Finding checkDirectory(String settingKey, Path directory, Mounts mounts, boolean isRoot)
-            throws IOException {
+    private static Finding checkDirectory(
+            String settingKey, Path directory, Mounts mounts, boolean isRoot) throws IOException {
         var missingMount = mounts.findMissingMount(directory);
         return missingMount.isPresent()
                 ? notMountedFinding(directory, missingMount.get())
@@ -98,7 +102,8 @@ final class DiskCheck implements Check {
     }
 
     private boolean areDirectoriesOnSameDisk() throws IOException {
-        return Files.getFileStore(nearestExistingDirectory(dataDir)).equals(Files.getFileStore(nearestExistingDirectory(disksDir)));
+        return Files.getFileStore(nearestExistingDirectory(dataDir))
+                .equals(Files.getFileStore(nearestExistingDirectory(disksDir)));
     }
 
     static Finding sameDiskFinding(Path disksDir) {
@@ -123,7 +128,10 @@ final class DiskCheck implements Check {
     private static Measurement measure(String settingKey, Path directory) throws IOException {
         var existingDirectory = nearestExistingDirectory(directory);
         return new Measurement(
-                settingKey, directory, Files.getFileStore(existingDirectory).getUsableSpace(), measureWriteLatency(existingDirectory));
+                settingKey,
+                directory,
+                Files.getFileStore(existingDirectory).getUsableSpace(),
+                measureWriteLatency(existingDirectory));
     }
 
     private static Optional<Duration> measureWriteLatency(Path directory) {
@@ -148,7 +156,8 @@ final class DiskCheck implements Check {
             return Finding.bad(
                     subject,
                     "The disk is full (%d MiB free).".formatted(measurement.freeBytes() >> 20),
-                    "Free up space, or set %s to another directory.".formatted(measurement.settingKey()));
+                    "Free up space, or set %s to another directory."
+                            .formatted(measurement.settingKey()));
         }
         if (measurement.writeLatency().isEmpty()) {
             return isRoot
@@ -163,9 +172,13 @@ final class DiskCheck implements Check {
         if (writeLatency.compareTo(JournalDiskLatency.MAX_FSYNC_LATENCY) > 0) {
             return new Finding(
                     subject,
-                    writeLatency.compareTo(CRITICAL_WRITE_LATENCY) < 0 ? Finding.Verdict.POOR : Finding.Verdict.BAD,
+                    writeLatency.compareTo(CRITICAL_WRITE_LATENCY) < 0
+                            ? Finding.Verdict.POOR
+                            : Finding.Verdict.BAD,
                     "A small synchronous write takes %d ms. More than %d ms slows down failover."
-                            .formatted(writeLatency.toMillis(), JournalDiskLatency.MAX_FSYNC_LATENCY.toMillis()),
+                            .formatted(
+                                    writeLatency.toMillis(),
+                                    JournalDiskLatency.MAX_FSYNC_LATENCY.toMillis()),
                     "Put %s on a lightly loaded SSD.".formatted(measurement.settingKey()));
         }
         return measurement.freeBytes() < RECOMMENDED_FREE_BYTES
@@ -176,6 +189,8 @@ final class DiskCheck implements Check {
                 : Finding.good(
                         subject,
                         "%d GiB free. A small synchronous write takes less than %d ms."
-                                .formatted(measurement.freeBytes() >> 30, writeLatency.toMillis() + 1));
+                                .formatted(
+                                        measurement.freeBytes() >> 30,
+                                        writeLatency.toMillis() + 1));
     }
 }

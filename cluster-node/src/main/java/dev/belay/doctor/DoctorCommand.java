@@ -36,8 +36,7 @@ public final class DoctorCommand implements Callable<Integer> {
     /** Allows the checks 8 s, so that the command finishes within 10 s including JVM startup. */
     private static final CheckRunner RUNNER = new CheckRunner(Duration.ofSeconds(2), 4);
 
-    @Spec
-    private CommandSpec spec;
+    @Spec private CommandSpec spec;
 
     @Option(
             names = {"-c", "--config"},
@@ -52,7 +51,10 @@ public final class DoctorCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         var out = spec.commandLine().getOut();
         var err = spec.commandLine().getErr();
-        var context = DoctorContext.read(configFile.orElse(Path.of(NodeCommand.DEFAULT_CONFIG)), configFile.isPresent());
+        var context =
+                DoctorContext.read(
+                        configFile.orElse(Path.of(NodeCommand.DEFAULT_CONFIG)),
+                        configFile.isPresent());
         var findings =
                 RUNNER.run(
                         createChecks(context),
@@ -62,8 +64,8 @@ public final class DoctorCommand implements Callable<Integer> {
                         });
         if (json) {
             out.println(
-                    Mappers.PLAIN
-                            .writeValueAsString(findings.stream().map(JsonFinding::of).toList()));
+                    Mappers.PLAIN.writeValueAsString(
+                            findings.stream().map(JsonFinding::of).toList()));
         } else {
             print(out, findings);
         }
@@ -73,6 +75,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     /**
      * The output format of {@code --json}. Scripts depend on the field names.
+     *
      * @param about the finding's subject
      * @param fact the finding's description
      */
@@ -106,7 +109,10 @@ public final class DoctorCommand implements Callable<Integer> {
                     new RequiredProgramsCheck(
                             installation,
                             !settings.stringValue("qemu.system").isBlank(),
-                            () -> localNodeStatus.get().map(node -> node.path("qemu").textValue())));
+                            () ->
+                                    localNodeStatus
+                                            .get()
+                                            .map(node -> node.path("qemu").textValue())));
             checks.add(new LockstepCheck(installation, localNodeStatus));
             var bridgeCheck = new BridgeCheck(TapNames.of(context.qemu()), settings.uplinks());
             checks.add(bridgeCheck);
@@ -128,11 +134,14 @@ public final class DoctorCommand implements Callable<Integer> {
         return checks;
     }
 
-    private static void addRemoteChecks(List<Check> checks, DoctorContext context, BooleanSupplier isLocalNodeRunning) {
+    private static void addRemoteChecks(
+            List<Check> checks, DoctorContext context, BooleanSupplier isLocalNodeRunning) {
         var settings = context.settings();
         var self = settings.self();
         var otherNodes =
-                settings.nodeDirectory().nodes().stream().filter(node -> !node.equals(self)).toList();
+                settings.nodeDirectory().nodes().stream()
+                        .filter(node -> !node.equals(self))
+                        .toList();
         checks.add(new ConnectivityCheck(otherNodes, context.ports()));
         checks.add(new MtuCheck(otherNodes, context.ports().cluster()));
         var agents = new TreeMap<String, FenceAgentSettings>();
@@ -143,7 +152,9 @@ public final class DoctorCommand implements Callable<Integer> {
                         agents.put(server.value(), agent);
                     }
                 });
-        checks.add(new FencingCheck(agents, new FenceAgentReport(settings.dataDir()), isLocalNodeRunning));
+        checks.add(
+                new FencingCheck(
+                        agents, new FenceAgentReport(settings.dataDir()), isLocalNodeRunning));
     }
 
     /** Reports the findings that were collected while the configuration was read. */
@@ -160,10 +171,13 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     static void print(PrintWriter out, List<Finding> findings) {
-        int subjectWidth = findings.stream().mapToInt(finding -> finding.subject().length()).max().orElse(0);
+        int subjectWidth =
+                findings.stream().mapToInt(finding -> finding.subject().length()).max().orElse(0);
         var lineFormat = "%-7s  %-" + Math.max(1, subjectWidth) + "s  %s";
         for (var finding : findings) {
-            out.println(lineFormat.formatted(finding.verdict().label(), finding.subject(), finding.description()));
+            out.println(
+                    lineFormat.formatted(
+                            finding.verdict().label(), finding.subject(), finding.description()));
             if (!finding.remedy().isEmpty()) {
                 out.println(lineFormat.formatted("", "", finding.remedy()));
             }

@@ -1,8 +1,8 @@
 package dev.belay.doctor;
 
 import dev.belay.cluster.NodeDirectory.Role;
-import dev.belay.config.InvalidConfigException;
 import dev.belay.config.HostAddress;
+import dev.belay.config.InvalidConfigException;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
 import dev.belay.qemu.host.QemuSettings;
@@ -14,8 +14,9 @@ import java.util.List;
 
 /**
  * The node settings against which {@code belay doctor} checks this machine.
+ *
  * @param isConfigured whether the settings come from a valid configuration file instead of the
- * defaults
+ *     defaults
  * @param configFindings the results of validating the configuration file
  */
 record DoctorContext(
@@ -30,12 +31,19 @@ record DoctorContext(
 
     /**
      * The node's ports. All except the HTTP port are bound to its cluster address.
+     *
      * @param journal the port of the Raft log
      * @param liveness the port that shows other nodes that this node's process is alive
      * @param replicaLiveness the equivalent for VM processes; open only while VMs run
      * @param uplinkFailover the UDP port that tunnels VM traffic when a client-facing NIC fails
      */
-    record Ports(int cluster, int journal, int liveness, int replicaLiveness, int uplinkFailover, int http) {
+    record Ports(
+            int cluster,
+            int journal,
+            int liveness,
+            int replicaLiveness,
+            int uplinkFailover,
+            int http) {
         private static Ports of(NodeSettings settings) {
             return new Ports(
                     settings.intValue("cluster.port"),
@@ -49,6 +57,7 @@ record DoctorContext(
 
     /**
      * Reads the configuration. Uses the defaults if the file is missing, unreadable or invalid.
+     *
      * @param isExplicit whether the user specified the file on the command line
      */
     static DoctorContext read(Path file, boolean isExplicit) {
@@ -57,7 +66,9 @@ record DoctorContext(
                     "%s does not exist, so only the general server requirements are checked."
                             .formatted(file);
             var remedy =
-                    "Create it as described in " + Manual.pagePath("install.md") + ", then try again.";
+                    "Create it as described in "
+                            + Manual.pagePath("install.md")
+                            + ", then try again.";
             return withDefaults(
                     isExplicit
                             ? Finding.bad(SUBJECT, description, "Specify an existing file.")
@@ -115,14 +126,16 @@ record DoctorContext(
         return of(NodeSettings.unconfigured(), false, List.of(configFindings));
     }
 
-    private static DoctorContext of(NodeSettings settings, boolean isConfigured, List<Finding> configFindings) {
+    private static DoctorContext of(
+            NodeSettings settings, boolean isConfigured, List<Finding> configFindings) {
         var ports = Ports.of(settings);
         return new DoctorContext(
                 settings,
                 settings.qemu(),
                 settings.memoryMiB(),
                 ports,
-                localApiUri(settings.endpoint().scheme(), settings.endpoint().address(), ports.http()),
+                localApiUri(
+                        settings.endpoint().scheme(), settings.endpoint().address(), ports.http()),
                 isConfigured,
                 List.copyOf(configFindings));
     }

@@ -48,7 +48,8 @@ final class FencingCheck implements Check {
         if (!isNodeRunning.getAsBoolean()) {
             return evaluate(testAgents());
         }
-        return savedTestResults.read()
+        return savedTestResults
+                .read()
                 .map(FencingCheck::evaluate)
                 .orElseGet(() ->
                         List.of(

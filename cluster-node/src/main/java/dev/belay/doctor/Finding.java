@@ -5,6 +5,7 @@ import java.util.Locale;
 /**
  * A result of a {@link Check}. The strings may contain file content or program output, so each is
  * reduced to one line without control characters.
+ *
  * @param subject a short label for the subject of the check
  * @param description a sentence that describes the observed state
  * @param remedy how to fix the problem, or empty if there is no problem
@@ -54,6 +55,8 @@ record Finding(String subject, Verdict verdict, String description, String remed
                 text.strip()
                         .replaceAll("\\s+", " ")
                         .replaceAll("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]", "?");
-        return sanitized.length() <= MAX_TEXT_LENGTH ? sanitized : sanitized.substring(0, MAX_TEXT_LENGTH) + "…";
+        return sanitized.length() <= MAX_TEXT_LENGTH
+                ? sanitized
+                : sanitized.substring(0, MAX_TEXT_LENGTH) + "…";
     }
 }

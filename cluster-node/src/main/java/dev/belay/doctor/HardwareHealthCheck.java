@@ -42,7 +42,10 @@ final class HardwareHealthCheck implements Check {
 
     static List<Finding> evaluate(List<Component> components) {
         var findings = new ArrayList<Finding>();
-        components.stream().filter(Component::isUnhealthy).map(HardwareHealthCheck::unhealthyFinding).forEach(findings::add);
+        components.stream()
+                .filter(Component::isUnhealthy)
+                .map(HardwareHealthCheck::unhealthyFinding)
+                .forEach(findings::add);
         var healthyKinds =
                 components.stream()
                         .filter(component -> component.health() == Health.HEALTHY)
@@ -51,7 +54,9 @@ final class HardwareHealthCheck implements Check {
                         .collect(Collectors.joining(", "));
         if (!healthyKinds.isEmpty()) {
             findings.add(
-                    Finding.good(SUBJECT, "These sensors report no problems: %s.".formatted(healthyKinds)));
+                    Finding.good(
+                            SUBJECT,
+                            "These sensors report no problems: %s.".formatted(healthyKinds)));
         }
         if (components.stream()
                 .filter(component -> component.kind() == Kind.DRIVE)

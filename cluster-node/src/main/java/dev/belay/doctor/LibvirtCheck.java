@@ -51,7 +51,8 @@ record LibvirtCheck(String server) implements Check {
                                             subject(),
                                             "This server cannot start " + adoptedVm.vm() + ".",
                                             reason)));
-            adoptedVm.externalEditWarning(server)
+            adoptedVm
+                    .externalEditWarning(server)
                     .ifPresent(warning ->
                             findings.add(
                                     Finding.poor(

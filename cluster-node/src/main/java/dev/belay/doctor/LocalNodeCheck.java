@@ -29,6 +29,7 @@ final class LocalNodeCheck implements Check {
 
         /**
          * The node responded.
+         *
          * @param readiness the response of the readiness endpoint
          * @param nodes all nodes of the cluster
          */
@@ -132,7 +133,8 @@ final class LocalNodeCheck implements Check {
                     List.of(
                             Finding.bad(
                                     SUBJECT,
-                                    "No valid response from the API: %s.".formatted(invalid.reason()),
+                                    "No valid response from the API: %s."
+                                            .formatted(invalid.reason()),
                                     "Check the log: journalctl -u belay-node"));
             case QueryResult.Success success -> evaluate(success);
         };
@@ -162,7 +164,8 @@ final class LocalNodeCheck implements Check {
                 ? Finding.good(SUBJECT, "Running and ready.")
                 : Finding.poor(
                         SUBJECT,
-                        "Running, but VMs will not fail over: %s.".formatted(failoverDisabledReason),
+                        "Running, but VMs will not fail over: %s."
+                                .formatted(failoverDisabledReason),
                         "To re-enable automatic failover: belay arm");
     }
 
@@ -171,7 +174,8 @@ final class LocalNodeCheck implements Check {
         return Finding.poor(
                 "clock of " + node.path("name").asText(),
                 "%d s %s this machine's clock."
-                        .formatted(Math.abs(aheadSeconds), aheadSeconds < 0 ? "behind" : "ahead of"),
+                        .formatted(
+                                Math.abs(aheadSeconds), aheadSeconds < 0 ? "behind" : "ahead of"),
                 "Enable NTP on both machines.");
     }
 }

@@ -38,6 +38,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
 
     /**
      * A listening port.
+     *
      * @param owners the owning processes; empty if they are not visible or the kernel owns the port
      */
     record OpenPort(String protocol, String address, int port, List<Owner> owners) {
@@ -72,7 +73,10 @@ record LocalPortCheck(DoctorContext context) implements Check {
             findings.addAll(
                     evaluate(
                             requiredPorts(context),
-                            result.output().lines().flatMap(line -> parseLine(line).stream()).toList(),
+                            result.output()
+                                    .lines()
+                                    .flatMap(line -> parseLine(line).stream())
+                                    .toList(),
                             ProcessPrivileges.current().isRoot()));
         }
         return findings;
@@ -104,15 +108,14 @@ record LocalPortCheck(DoctorContext context) implements Check {
                 "This node's address, %s%s, is not assigned to any local NIC."
                         .formatted(
                                 address,
-                                ip.equals(address)
-                                        ? ""
-                                        : " (resolves to %s)".formatted(ip)),
+                                ip.equals(address) ? "" : " (resolves to %s)".formatted(ip)),
                 "Assign it to the NIC on the cluster network, or fix belay.node.name or belay.cluster.nodes.");
     }
 
     static List<RequiredPort> requiredPorts(DoctorContext context) {
         // Without a configuration, the node could use any of this machine's addresses.
-        var address = context.isConfigured() ? resolve(context.settings().self().address()) : "0.0.0.0";
+        var address =
+                context.isConfigured() ? resolve(context.settings().self().address()) : "0.0.0.0";
         var ports = context.ports();
         var required = new ArrayList<RequiredPort>();
         required.add(
@@ -125,7 +128,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
         if (context.settings().self().voter()) {
             required.add(new RequiredPort("tcp", address, ports.journal(), "belay.journal.port"));
         }
-        required.add(new RequiredPort("tcp", address, ports.liveness(), "belay.cluster.lifeline-port"));
+        required.add(
+                new RequiredPort("tcp", address, ports.liveness(), "belay.cluster.lifeline-port"));
         if (context.isServer()) {
             required.add(
                     new RequiredPort(
@@ -133,7 +137,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
                             address,
                             ports.replicaLiveness(),
                             "belay.cluster.replica-lifeline-port"));
-            required.add(new RequiredPort("udp", address, ports.uplinkFailover(), "belay.detour.port"));
+            required.add(
+                    new RequiredPort("udp", address, ports.uplinkFailover(), "belay.detour.port"));
         }
         return required;
     }
@@ -148,7 +153,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
      */
     private static boolean isBelayProcess(List<String> arguments) {
         return arguments.contains("dev.belay.Main")
-                || arguments.stream().anyMatch(argument -> VM_RUNTIME_PATH.matcher(argument).find());
+                || arguments.stream()
+                        .anyMatch(argument -> VM_RUNTIME_PATH.matcher(argument).find());
     }
 
     /** Looks up the command-line arguments of a process. */
@@ -168,7 +174,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
                         // Dual-stack sockets show IPv4 addresses with this prefix.
                         .replaceFirst("^::ffff:", "");
         var owners =
-                SS_PROCESS.matcher(columns.group(4))
+                SS_PROCESS
+                        .matcher(columns.group(4))
                         .results()
                         .map(match -> {
                             long pid = Long.parseLong(match.group(2));
@@ -185,11 +192,13 @@ record LocalPortCheck(DoctorContext context) implements Check {
                         owners));
     }
 
-    static List<Finding> evaluate(List<RequiredPort> required, List<OpenPort> openPorts, boolean isRoot) {
+    static List<Finding> evaluate(
+            List<RequiredPort> required, List<OpenPort> openPorts, boolean isRoot) {
         var findings = new ArrayList<Finding>();
         boolean isAnyPortUsedByBelay = false;
         for (var port : required) {
-            for (var conflict : openPorts.stream().filter(openPort -> openPort.conflictsWith(port)).toList()) {
+            for (var conflict :
+                    openPorts.stream().filter(openPort -> openPort.conflictsWith(port)).toList()) {
                 if (conflict.owners().stream().anyMatch(Owner::isBelay)) {
                     isAnyPortUsedByBelay = true;
                 } else if (!conflict.owners().isEmpty() || !port.protocol().equals("udp")) {

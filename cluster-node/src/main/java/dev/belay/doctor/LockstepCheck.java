@@ -10,9 +10,11 @@ import java.util.function.Supplier;
 /**
  * Reports whether this server has passed the self-test for lockstep (running a VM on two servers
  * with QEMU COLO). This check only reads an earlier result.
+ *
  * @param localNodeStatus supplies the local node's status from the API, if the node is running
  */
-record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>> localNodeStatus) implements Check {
+record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>> localNodeStatus)
+        implements Check {
     private static final String SUBJECT = "lockstep";
 
     @Override
@@ -22,7 +24,11 @@ record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>>
 
     @Override
     public List<Finding> run() {
-        return List.of(localNodeStatus.get().map(LockstepCheck::evaluateNodeStatus).orElseGet(() -> evaluate(hasPassedSelfTest())));
+        return List.of(
+                localNodeStatus
+                        .get()
+                        .map(LockstepCheck::evaluateNodeStatus)
+                        .orElseGet(() -> evaluate(hasPassedSelfTest())));
     }
 
     private boolean hasPassedSelfTest() {

@@ -37,6 +37,7 @@ record MemoryCheck(long vmMemoryMiB) implements Check {
                         "%d MiB total, but only %d MiB for VMs. Most VMs need more."
                                 .formatted(totalMiB, vmMemoryMiB),
                         "Add memory, or use this machine as a witness.")
-                : Finding.good(SUBJECT, "%d MiB total, %d MiB for VMs.".formatted(totalMiB, vmMemoryMiB));
+                : Finding.good(
+                        SUBJECT, "%d MiB total, %d MiB for VMs.".formatted(totalMiB, vmMemoryMiB));
     }
 }

@@ -20,6 +20,7 @@ import java.util.concurrent.Executors;
  *
  * <p>The check sends packets to a closed UDP port. An ICMP "port unreachable" reply proves that a
  * packet arrived.
+ *
  * @param port the destination port. The nodes use it only for TCP, so it is closed for UDP.
  */
 record MtuCheck(List<Node> otherNodes, int port) implements Check {
@@ -35,8 +36,9 @@ record MtuCheck(List<Node> otherNodes, int port) implements Check {
 
     /**
      * The result of probing a node.
+     *
      * @param smallDelivered whether small packets arrived. If large packets are lost, small packets
-     * are tried again, to rule out that the node became unreachable.
+     *     are tried again, to rule out that the node became unreachable.
      * @param mtu the size of the large packets in bytes
      */
     record ProbeResult(boolean smallDelivered, boolean largeDelivered, int mtu) {}
@@ -66,7 +68,10 @@ record MtuCheck(List<Node> otherNodes, int port) implements Check {
             socket.setSoTimeout(REPLY_TIMEOUT_MILLIS);
             var nic = NetworkInterface.getByInetAddress(socket.getLocalAddress());
             int mtu = nic == null ? 0 : Math.min(nic.getMTU(), MAX_PACKET_BYTES);
-            int headerBytes = target.getAddress() instanceof Inet4Address ? IPV4_UDP_HEADER_BYTES : IPV6_UDP_HEADER_BYTES;
+            int headerBytes =
+                    target.getAddress() instanceof Inet4Address
+                            ? IPV4_UDP_HEADER_BYTES
+                            : IPV6_UDP_HEADER_BYTES;
             if (mtu <= headerBytes || !isDelivered(socket, 1)) {
                 return new ProbeResult(false, false, mtu);
             }

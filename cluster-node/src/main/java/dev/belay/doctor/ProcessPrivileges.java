@@ -12,6 +12,7 @@ import java.util.stream.Collectors;
 
 /**
  * The privileges of a process, which determine whether it can run VMs.
+ *
  * @param uid the effective user ID
  * @param capabilities the effective capabilities as a bit mask
  */
@@ -46,7 +47,8 @@ record ProcessPrivileges(long uid, long capabilities) {
                     "No user ID or capabilities found in %s".formatted(STATUS_FILE));
         }
         return new ProcessPrivileges(
-                Long.parseLong(uidMatcher.group(1)), Long.parseUnsignedLong(capabilitiesMatcher.group(1), 16));
+                Long.parseLong(uidMatcher.group(1)),
+                Long.parseUnsignedLong(capabilitiesMatcher.group(1), 16));
     }
 
     boolean isRoot() {

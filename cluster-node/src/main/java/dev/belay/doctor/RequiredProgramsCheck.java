@@ -10,11 +10,15 @@ import java.util.function.Supplier;
 
 /**
  * Checks that all programs required on a server are installed.
+ *
  * @param isQemuPathSet whether QEMU's path is configured. The launcher script normally sets it.
  * @param runningQemuVersion supplies the local node's QEMU version, or empty if the node is not
- * running
+ *     running
  */
-record RequiredProgramsCheck(QemuInstallation installation, boolean isQemuPathSet, Supplier<Optional<String>> runningQemuVersion)
+record RequiredProgramsCheck(
+        QemuInstallation installation,
+        boolean isQemuPathSet,
+        Supplier<Optional<String>> runningQemuVersion)
         implements Check {
     private static final String SUBJECT = "programs";
 
@@ -40,19 +44,26 @@ record RequiredProgramsCheck(QemuInstallation installation, boolean isQemuPathSe
         boolean isRoot = ProcessPrivileges.current().isRoot();
         return evaluate(
                 installation.missingPrerequisites().stream()
-                        .filter(prerequisite -> isRoot || !ROOT_ONLY_COMPONENTS.contains(prerequisite.component()))
+                        .filter(prerequisite ->
+                                isRoot || !ROOT_ONLY_COMPONENTS.contains(prerequisite.component()))
                         .toList(),
                 isQemuPathSet,
                 isQemuPathSet ? Optional.empty() : runningQemuVersion.get());
     }
 
     /** Reports the first missing prerequisite of each component. */
-    static List<Finding> evaluate(List<MissingPrerequisite> missing, boolean isQemuPathSet, Optional<String> runningQemuVersion) {
+    static List<Finding> evaluate(
+            List<MissingPrerequisite> missing,
+            boolean isQemuPathSet,
+            Optional<String> runningQemuVersion) {
         var findings = new ArrayList<Finding>();
         for (var prerequisite : missing) {
-            boolean isFetchedByLauncher = !isQemuPathSet && FETCHED_BY_LAUNCHER.contains(prerequisite.component());
+            boolean isFetchedByLauncher =
+                    !isQemuPathSet && FETCHED_BY_LAUNCHER.contains(prerequisite.component());
             if ((isFetchedByLauncher && runningQemuVersion.isPresent())
-                    || findings.stream().anyMatch(finding -> finding.subject().equals(prerequisite.component()))) {
+                    || findings.stream()
+                            .anyMatch(finding ->
+                                    finding.subject().equals(prerequisite.component()))) {
                 continue;
             }
             findings.add(
@@ -68,7 +79,8 @@ record RequiredProgramsCheck(QemuInstallation installation, boolean isQemuPathSe
                 ? List.of(
                         Finding.good(
                                 SUBJECT,
-                                runningQemuVersion.map(
+                                runningQemuVersion
+                                        .map(
                                                 "All required programs are installed. The local node uses QEMU %s."
                                                         ::formatted)
                                         .orElse(

@@ -13,6 +13,7 @@ import java.util.Properties;
 
 /**
  * Warns if Belay has not been tested with the installed QEMU or Java version.
+ *
  * @param installation the local QEMU, or empty on a witness (a node that runs no VMs)
  */
 record TestedVersionsCheck(Optional<QemuInstallation> installation) implements Check {
@@ -37,8 +38,10 @@ record TestedVersionsCheck(Optional<QemuInstallation> installation) implements C
 
     static List<Finding> evaluate(Optional<String> qemuVersion, Runtime.Version javaVersion) {
         var findings = new ArrayList<Finding>();
-        qemuVersion.filter(version -> !QemuVersions.isSameSeries(version, testedVersion("qemu")))
-                .ifPresent(version -> findings.add(untestedFinding("QEMU", version, testedVersion("qemu"))));
+        qemuVersion
+                .filter(version -> !QemuVersions.isSameSeries(version, testedVersion("qemu")))
+                .ifPresent(version ->
+                        findings.add(untestedFinding("QEMU", version, testedVersion("qemu"))));
         if (javaVersion.feature() != Runtime.Version.parse(testedVersion("jdk")).feature()) {
             findings.add(untestedFinding("Java", javaVersion.toString(), testedVersion("jdk")));
         }
@@ -48,13 +51,15 @@ record TestedVersionsCheck(Optional<QemuInstallation> installation) implements C
     private static Finding untestedFinding(String program, String version, String testedVersion) {
         return Finding.poor(
                 "versions",
-                "%s %s is untested. Belay is tested with %s.".formatted(program, version, testedVersion),
+                "%s %s is untested. Belay is tested with %s."
+                        .formatted(program, version, testedVersion),
                 "Use the tested version, update Belay, or test failover with belay drill.");
     }
 
     static String testedVersion(String key) {
         try (var in =
-                TestedVersionsCheck.class.getResourceAsStream("/dev/belay/tested-versions.properties")) {
+                TestedVersionsCheck.class.getResourceAsStream(
+                        "/dev/belay/tested-versions.properties")) {
             var versions = new Properties();
             versions.load(Objects.requireNonNull(in));
             return Objects.requireNonNull(versions.getProperty(key));

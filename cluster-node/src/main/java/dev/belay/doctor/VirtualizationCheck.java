@@ -12,9 +12,11 @@ import java.util.stream.Stream;
 
 /**
  * Checks whether VMs can use hardware virtualization (KVM) instead of emulation.
+ *
  * @param settingThatRequiresKvm the setting, if any, that prevents falling back to emulation
  */
-record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequiresKvm) implements Check {
+record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequiresKvm)
+        implements Check {
     private static final String SUBJECT = "virtualisation";
     private static final Path KVM_DEVICE = Path.of("/dev/kvm");
     private static final Path CPU_INFO = Path.of("/proc/cpuinfo");
@@ -22,7 +24,8 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
     /** The CPU flag that is set inside a VM. */
     private static final String HYPERVISOR_FLAG = "hypervisor";
 
-    record KvmState(boolean canOpenDevice, boolean deviceExists, boolean isRoot, Set<String> cpuFlags) {}
+    record KvmState(
+            boolean canOpenDevice, boolean deviceExists, boolean isRoot, Set<String> cpuFlags) {}
 
     @Override
     public String subject() {
@@ -32,9 +35,16 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
     @Override
     public List<Finding> run() {
         var state =
-                new KvmState(KvmCheck.canOpenDevice(), Files.exists(KVM_DEVICE), ProcessPrivileges.current().isRoot(), cpuFlags());
+                new KvmState(
+                        KvmCheck.canOpenDevice(),
+                        Files.exists(KVM_DEVICE),
+                        ProcessPrivileges.current().isRoot(),
+                        cpuFlags());
         return Stream.concat(
-                        Stream.of(state.canOpenDevice() ? bootTestGuest(state) : evaluate(state, settingThatRequiresKvm)),
+                        Stream.of(
+                                state.canOpenDevice()
+                                        ? bootTestGuest(state)
+                                        : evaluate(state, settingThatRequiresKvm)),
                         warnIfNested(state.cpuFlags()).stream())
                 .toList();
     }
@@ -129,11 +139,15 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                 settingThatRequiresKvm.isPresent() ? Finding.Verdict.BAD : Finding.Verdict.POOR,
                 description,
                 remedy(state.cpuFlags())
-                        + settingThatRequiresKvm.map(_ -> " Alternatively, remove that setting.").orElse(""));
+                        + settingThatRequiresKvm
+                                .map(_ -> " Alternatively, remove that setting.")
+                                .orElse(""));
     }
 
     private static String cause(KvmState state) {
-        return state.deviceExists() ? "/dev/kvm exists but KVM does not work" : "/dev/kvm is missing";
+        return state.deviceExists()
+                ? "/dev/kvm exists but KVM does not work"
+                : "/dev/kvm is missing";
     }
 
     private static String remedy(Set<String> cpuFlags) {

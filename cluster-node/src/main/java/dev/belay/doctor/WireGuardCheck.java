@@ -7,6 +7,7 @@ import java.util.List;
 /**
  * Checks whether this machine can encrypt cluster traffic. Warns if only the slower userspace
  * implementation of WireGuard is available.
+ *
  * @param program the value of {@code belay.tunnel.program}
  */
 record WireGuardCheck(String program) implements Check {
@@ -32,7 +33,8 @@ record WireGuardCheck(String program) implements Check {
         return switch (support.implementation()) {
             case KERNEL ->
                     Finding.good(
-                            SUBJECT, "The kernel supports WireGuard for encrypting cluster traffic.");
+                            SUBJECT,
+                            "The kernel supports WireGuard for encrypting cluster traffic.");
             case PROGRAM ->
                     Finding.poor(
                             SUBJECT,
@@ -47,7 +49,8 @@ record WireGuardCheck(String program) implements Check {
             case NONE ->
                     Finding.poor(
                             SUBJECT,
-                            "Cluster traffic cannot be encrypted because %s.".formatted(support.reason()),
+                            "Cluster traffic cannot be encrypted because %s."
+                                    .formatted(support.reason()),
                             support.remedy().orElse(""));
         };
     }

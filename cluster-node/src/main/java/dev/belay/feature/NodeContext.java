@@ -8,8 +8,8 @@ import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.config.NodeSettings;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Endpoint;
 import dev.belay.http.ApiLimits;
+import dev.belay.http.Endpoint;
 import dev.belay.http.TaskRegistry;
 import dev.belay.persistence.raft.RaftJournal;
 import dev.belay.replica.ServerInspector;
@@ -20,8 +20,9 @@ import org.apache.pekko.actor.typed.ActorSystem;
 /**
  * The services that a running node provides to features. HTTP handlers get only an {@link
  * ApiContext}.
+ *
  * @param isCaughtUp whether this node has read all events that were committed before the node
- * started
+ *     started
  * @param hypervisor empty on a witness (a node that only votes and runs no VMs)
  */
 public record NodeContext(

@@ -15,7 +15,8 @@ import java.util.function.Supplier;
  */
 public final class StatusSources {
     private final List<Supplier<List<Concern>>> concernSources = new CopyOnWriteArrayList<>();
-    private volatile Function<ServerName, Optional<NodeReport>> reportLookup = _ -> Optional.empty();
+    private volatile Function<ServerName, Optional<NodeReport>> reportLookup =
+            _ -> Optional.empty();
 
     public void addConcernSource(Supplier<List<Concern>> source) {
         concernSources.add(source);

@@ -13,9 +13,10 @@ import java.util.concurrent.TimeUnit;
  * One invocation of a fence agent, the external program that powers off a server. By the
  * ClusterLabs convention, the agent reads {@code key=value} lines from standard input and reports
  * the result in its exit status. The last input line specifies the action.
+ *
  * @param exitStatus empty if the agent timed out and was killed
  * @param output the agent's output. This future may never complete, because a leftover child
- * process can keep the stream open. Use {@link #awaitOutput}, which has a timeout.
+ *     process can keep the stream open. Use {@link #awaitOutput}, which has a timeout.
  */
 record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<String> output) {
     /** The longest expected output is an agent's XML metadata, which is far below this limit. */
@@ -45,10 +46,14 @@ record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<S
 
     /**
      * Runs the agent and blocks until it exits or times out.
+     *
      * @throws IOException if the agent cannot be started
      */
     static FenceAgentCall run(
-            ProcessBuilder processBuilder, Map<String, String> options, String action, Duration timeout)
+            ProcessBuilder processBuilder,
+            Map<String, String> options,
+            String action,
+            Duration timeout)
             throws IOException, InterruptedException {
         var process = processBuilder.start();
         try {
@@ -70,7 +75,8 @@ record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<S
     private static void readOutput(Process process, CompletableFuture<String> output) {
         try (var stream = process.getInputStream()) {
             output.complete(
-                    new String(stream.readNBytes(MAX_OUTPUT_BYTES), StandardCharsets.UTF_8).strip());
+                    new String(stream.readNBytes(MAX_OUTPUT_BYTES), StandardCharsets.UTF_8)
+                            .strip());
             stream.transferTo(OutputStream.nullOutputStream());
         } catch (IOException e) {
             output.complete("(no output: " + e.getMessage() + ")");

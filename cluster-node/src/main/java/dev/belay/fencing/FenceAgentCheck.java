@@ -31,6 +31,7 @@ public final class FenceAgentCheck {
 
     /**
      * The result of a test.
+     *
      * @param wasTested false if the agent cannot be tested safely
      * @param reportsOff whether the agent reported the server as powered off
      * @param error why the agent is unusable, or empty if no problem was found
@@ -59,12 +60,15 @@ public final class FenceAgentCheck {
                 if (rejectionReason.isPresent()) {
                     return Result.failure(rejectionReason.get());
                 }
-                if (descriptor.filter(agentInfo -> agentInfo.actions().contains("status")).isEmpty()) {
+                if (descriptor
+                        .filter(agentInfo -> agentInfo.actions().contains("status"))
+                        .isEmpty()) {
                     return Result.NOT_TESTED;
                 }
             }
             var statusCall = FenceAgentProgram.call(agent, "status", timeout);
-            return statusCall.hasExitStatus(EXIT_POWERED_ON) || statusCall.hasExitStatus(EXIT_POWERED_OFF)
+            return statusCall.hasExitStatus(EXIT_POWERED_ON)
+                            || statusCall.hasExitStatus(EXIT_POWERED_OFF)
                     ? new Result(true, statusCall.hasExitStatus(EXIT_POWERED_OFF), Optional.empty())
                     : Result.failure("%s: %s".formatted(program, statusCall.describe()));
         } catch (IOException e) {

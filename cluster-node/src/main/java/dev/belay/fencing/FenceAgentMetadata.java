@@ -31,6 +31,7 @@ public final class FenceAgentMetadata {
 
     /**
      * The relevant parts of an agent's metadata.
+     *
      * @param name the agent's standard name, regardless of its file name
      */
     record Descriptor(String name, Set<String> actions) {
@@ -58,6 +59,7 @@ public final class FenceAgentMetadata {
     /**
      * Returns why the program cannot be trusted, or empty if it can. A program without metadata is
      * assumed to be the operator's own script and is trusted.
+     *
      * @throws IOException if the program cannot be started
      */
     Optional<String> rejectionReason(String program, Duration timeout)
@@ -65,7 +67,8 @@ public final class FenceAgentMetadata {
         return rejectionReason(program, fetch(program, timeout));
     }
 
-    private static Optional<String> rejectionReason(String program, Optional<Descriptor> descriptor) {
+    private static Optional<String> rejectionReason(
+            String program, Optional<Descriptor> descriptor) {
         if (program.endsWith("/" + SBD_AGENT)
                 || program.equals(SBD_AGENT)
                 || descriptor.filter(agent -> agent.name().equals(SBD_AGENT)).isPresent()) {
@@ -73,14 +76,16 @@ public final class FenceAgentMetadata {
                     program
                             + " only leaves a message for the server and reports 'off' before the server has read it. Use an agent that cuts the power");
         }
-        return descriptor.filter(Descriptor::leavesServersRunning)
+        return descriptor
+                .filter(Descriptor::leavesServersRunning)
                 .map(_ ->
                         program
                                 + " has no 'reboot' action, so it only disconnects storage or a network port and leaves the server running. Use an agent that cuts the power");
     }
 
     /** Returns the cached metadata, or runs the program to obtain it. */
-    Optional<Descriptor> fetch(String program, Duration timeout) throws IOException, InterruptedException {
+    Optional<Descriptor> fetch(String program, Duration timeout)
+            throws IOException, InterruptedException {
         var cached = cache.get(program);
         if (cached != null) {
             return cached;
@@ -114,8 +119,10 @@ public final class FenceAgentMetadata {
                 int event = xml.next();
                 if (event == XMLStreamConstants.START_ELEMENT) {
                     switch (xml.getLocalName()) {
-                        case "resource-agent" -> name = nullToEmpty(xml.getAttributeValue(null, "name"));
-                        case "action" -> actions.add(nullToEmpty(xml.getAttributeValue(null, "name")));
+                        case "resource-agent" ->
+                                name = nullToEmpty(xml.getAttributeValue(null, "name"));
+                        case "action" ->
+                                actions.add(nullToEmpty(xml.getAttributeValue(null, "name")));
                         default -> {
                             // Other elements, such as parameters, are irrelevant.
                         }

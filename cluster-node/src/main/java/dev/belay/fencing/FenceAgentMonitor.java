@@ -51,6 +51,7 @@ public final class FenceAgentMonitor implements AutoCloseable {
 
     /**
      * Creates the monitor.
+     *
      * @param agentProgram is notified if an agent is configured for the wrong machine
      * @param isResponding tests whether a server currently responds to this node
      */
@@ -90,7 +91,10 @@ public final class FenceAgentMonitor implements AutoCloseable {
         long offsetMillis = PERIOD.toMillis() * nodeIndex / nodeCount;
         return () ->
                 Duration.ofMillis(
-                        1 + Math.floorMod(offsetMillis - System.currentTimeMillis(), PERIOD.toMillis()));
+                        1
+                                + Math.floorMod(
+                                        offsetMillis - System.currentTimeMillis(),
+                                        PERIOD.toMillis()));
     }
 
     /**
@@ -120,14 +124,16 @@ public final class FenceAgentMonitor implements AutoCloseable {
         if (!result.wasTested()) {
             return;
         }
-        boolean targetsWrongMachine = result.reportsOff() && wasResponding && isResponding.test(server);
+        boolean targetsWrongMachine =
+                result.reportsOff() && wasResponding && isResponding.test(server);
         agentProgram.setAgentTargetsWrongMachine(server, targetsWrongMachine);
         var error =
                 targetsWrongMachine
                         ? agent.program()
                                 + " reports the server as off although it is responding, so the agent's options point to the wrong machine"
                         : result.error().orElse("");
-        var previousError = Optional.ofNullable(errorsByServer.put(server.value(), error)).orElse("");
+        var previousError =
+                Optional.ofNullable(errorsByServer.put(server.value(), error)).orElse("");
         if (error.equals(previousError)) {
             return;
         }
@@ -143,7 +149,8 @@ public final class FenceAgentMonitor implements AutoCloseable {
 
     /** Returns the error, if any, from the latest test of the server's fence agent. */
     public Optional<String> lastError(ServerName server) {
-        return Optional.ofNullable(errorsByServer.get(server.value())).filter(error -> !error.isEmpty());
+        return Optional.ofNullable(errorsByServer.get(server.value()))
+                .filter(error -> !error.isEmpty());
     }
 
     @Override

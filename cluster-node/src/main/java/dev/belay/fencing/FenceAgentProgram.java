@@ -108,7 +108,8 @@ public final class FenceAgentProgram implements FenceAgent {
                 // does. Such a script would also exit with 2 for "status", which would be misread
                 // as "powered off".
                 return new Result(
-                        false, "%s rejected the command: %s".formatted(program, offCall.describe()));
+                        false,
+                        "%s rejected the command: %s".formatted(program, offCall.describe()));
             }
             // Query the status even if "off" failed. The server may have powered off after the
             // agent timed out.

@@ -56,7 +56,8 @@ public final class FenceAgentReport {
             return Optional.empty();
         }
         var errorsByServer = new TreeMap<String, String>();
-        properties.stringPropertyNames()
+        properties
+                .stringPropertyNames()
                 .forEach(server -> errorsByServer.put(server, properties.getProperty(server, "")));
         return Optional.of(errorsByServer);
     }

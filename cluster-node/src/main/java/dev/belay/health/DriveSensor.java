@@ -15,6 +15,7 @@ import java.util.function.Function;
 
 /**
  * Reports the SMART health of this server's drives, if {@code smartctl} is installed.
+ *
  * @param commandRunner runs a command with a timeout and returns its output
  */
 public record DriveSensor(Function<List<String>, String> commandRunner) implements Sensor {
@@ -46,7 +47,9 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
             return List.of(unknownComponent("", "smartctl is not installed or not working"));
         }
         var drives = scan.path("devices").valueStream().map(this::checkDrive).toList();
-        return drives.isEmpty() ? List.of(unknownComponent("", "no drive reports SMART data")) : drives;
+        return drives.isEmpty()
+                ? List.of(unknownComponent("", "no drive reports SMART data"))
+                : drives;
     }
 
     private Component checkDrive(JsonNode drive) {
@@ -55,7 +58,9 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
         // A scan does not open the drives, so it lists SATA drives as "scsi" too. With "auto",
         // smartctl detects the real type.
         var deviceType = scannedType.equals("scsi") ? "auto" : scannedType;
-        return parse(name, runSmartctl("--health", "--attributes", "--device=" + deviceType, "--", name));
+        return parse(
+                name,
+                runSmartctl("--health", "--attributes", "--device=" + deviceType, "--", name));
     }
 
     static Component parse(String name, JsonNode report) {
@@ -73,13 +78,17 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
                 report.path("ata_smart_attributes")
                         .path("table")
                         .valueStream()
-                        .filter(row -> UNREADABLE_SECTOR_ATTRIBUTES.contains(row.path("id").asInt()))
+                        .filter(row ->
+                                UNREADABLE_SECTOR_ATTRIBUTES.contains(row.path("id").asInt()))
                         .mapToLong(row -> row.path("raw").path("value").asLong())
                         .max()
                         .orElse(0);
         return unreadableSectors > 0
                 ? new Component(
-                        Kind.DRIVE, name, Health.DEGRADED, "unreadable sectors: " + unreadableSectors)
+                        Kind.DRIVE,
+                        name,
+                        Health.DEGRADED,
+                        "unreadable sectors: " + unreadableSectors)
                 : new Component(Kind.DRIVE, name, Health.HEALTHY, "");
     }
 

@@ -19,7 +19,8 @@ final class KernelFiles {
 
     static Optional<String> readText(Path file) {
         try (var in = Files.newInputStream(file)) {
-            return Optional.of(new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8).strip());
+            return Optional.of(
+                    new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8).strip());
         } catch (IOException e) {
             return Optional.empty();
         }

@@ -44,7 +44,9 @@ public final class PressureSensor implements Sensor {
     }
 
     private Component checkResource(String resource) {
-        var stallPercent = KernelFiles.readText(directory.resolve(resource)).flatMap(PressureSensor::parseStallPercent);
+        var stallPercent =
+                KernelFiles.readText(directory.resolve(resource))
+                        .flatMap(PressureSensor::parseStallPercent);
         if (stallPercent.isEmpty()) {
             return new Component(
                     Kind.PRESSURE,

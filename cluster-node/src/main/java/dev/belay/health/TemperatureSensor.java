@@ -102,25 +102,34 @@ public final class TemperatureSensor implements Sensor {
         return KernelFiles.readLong(input)
                 .map(temperature -> {
                     if (critical.filter(limit -> temperature >= limit).isPresent()) {
-                        return overheatedComponent(name, Health.FAILED, temperature, critical.get(), "critical");
+                        return overheatedComponent(
+                                name, Health.FAILED, temperature, critical.get(), "critical");
                     }
                     return maximum.filter(limit -> temperature > limit).isPresent()
-                            ? overheatedComponent(name, Health.DEGRADED, temperature, maximum.get(), "the maximum")
+                            ? overheatedComponent(
+                                    name,
+                                    Health.DEGRADED,
+                                    temperature,
+                                    maximum.get(),
+                                    "the maximum")
                             : new Component(Kind.TEMPERATURE, name, Health.HEALTHY, "");
                 });
     }
 
-    private static Component overheatedComponent(String name, Health health, long temperature, long limit, String limitName) {
+    private static Component overheatedComponent(
+            String name, Health health, long temperature, long limit, String limitName) {
         return new Component(
                 Kind.TEMPERATURE,
                 name,
                 health,
-                "the temperature is %d °C (%d °C is %s)".formatted(temperature / 1000, limit / 1000, limitName));
+                "the temperature is %d °C (%d °C is %s)"
+                        .formatted(temperature / 1000, limit / 1000, limitName));
     }
 
     private static Optional<Long> readLimit(Path file) {
         return KernelFiles.readLong(file)
-                .filter(limit -> limit >= MIN_LIMIT_MILLIDEGREES && limit <= MAX_LIMIT_MILLIDEGREES);
+                .filter(limit ->
+                        limit >= MIN_LIMIT_MILLIDEGREES && limit <= MAX_LIMIT_MILLIDEGREES);
     }
 
     /**

@@ -4,14 +4,17 @@ import java.time.Duration;
 
 /**
  * The timeouts and limits of the HTTP API.
+ *
  * @param requestTimeout how long to wait for one reply from the cluster
  * @param heartbeatInterval the time between heartbeats on an idle event stream
  * @param maxVms the maximum number of VMs in the cluster
  * @param rate the request rate limit of this node
  */
-public record ApiLimits(Duration requestTimeout, Duration heartbeatInterval, int maxVms, Rate rate) {
+public record ApiLimits(
+        Duration requestTimeout, Duration heartbeatInterval, int maxVms, Rate rate) {
     /**
      * A rate limit.
+     *
      * @param perSecond the sustained rate
      * @param burst the number of requests allowed at once after a quiet period
      */

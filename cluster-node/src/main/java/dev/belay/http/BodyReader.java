@@ -36,7 +36,8 @@ public final class BodyReader {
                 .getDataBytes()
                 .runFold(
                         ByteString.emptyByteString(),
-                        (buffer, chunk) -> buffer.size() > MAX_BODY_BYTES ? buffer : buffer.concat(chunk),
+                        (buffer, chunk) ->
+                                buffer.size() > MAX_BODY_BYTES ? buffer : buffer.concat(chunk),
                         materializer)
                 .toCompletableFuture()
                 .orTimeout(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
@@ -44,7 +45,8 @@ public final class BodyReader {
                         CompletableFuture.failedFuture(
                                 failure instanceof TimeoutException ? timedOut() : failure))
                 .thenApply(bytes ->
-                        requireWithinLimit(HttpEntities.create(request.entity().getContentType(), bytes)));
+                        requireWithinLimit(
+                                HttpEntities.create(request.entity().getContentType(), bytes)));
     }
 
     static Problem tooLarge() {

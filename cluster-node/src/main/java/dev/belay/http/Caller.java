@@ -9,8 +9,8 @@ import dev.belay.decision.access.SpecPermissions;
 import dev.belay.http.Problem.Code;
 import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.VmSpec;
 import dev.belay.model.WireNames;
+import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -19,12 +19,13 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
  * The sender of an API request, with the sender's permissions.
+ *
  * @param name the name that appears in audit events
  * @param isRoot whether permission checks are skipped, as they are for the local root user and on a
- * node that requires no authentication
+ *     node that requires no authentication
  * @param address the address of the client machine
  * @param authMethod the login or token that authenticated the caller; empty if no credentials were
- * needed
+ *     needed
  * @param expiresAt when those credentials expire
  */
 public record Caller(
@@ -63,14 +64,20 @@ public record Caller(
 
     public static Caller of(Identity identity) {
         return new Caller(
-                identity.name(), identity.permissions(), false, "", identity.authMethod(), Optional.of(identity.expiresAt()));
+                identity.name(),
+                identity.permissions(),
+                false,
+                "",
+                identity.authMethod(),
+                Optional.of(identity.expiresAt()));
     }
 
     /** Returns the caller of a request that has passed access control. */
     public static Caller of(HttpRequest request) {
         return request.getAttribute(KEY)
                 .orElseThrow(() ->
-                        new IllegalStateException("Request was not authenticated by AccessControl"));
+                        new IllegalStateException(
+                                "Request was not authenticated by AccessControl"));
     }
 
     public Caller withExpiry(Instant expiry) {
@@ -87,7 +94,8 @@ public record Caller(
     }
 
     public RequestAudited auditEventForType(Class<?> requestType) {
-        return new RequestAudited(Instant.now(), name, address, authMethod, WireNames.of(requestType));
+        return new RequestAudited(
+                Instant.now(), name, address, authMethod, WireNames.of(requestType));
     }
 
     public boolean isAnonymousViewer() {
@@ -145,7 +153,8 @@ public record Caller(
      * Rejects a specification that refers to VMs or resources outside the caller's permissions. See
      * {@link SpecPermissions}.
      */
-    public void requirePermitted(VmSpec spec, Optional<VmSpec> currentSpec, List<VmSpec> accessibleVms) {
+    public void requirePermitted(
+            VmSpec spec, Optional<VmSpec> currentSpec, List<VmSpec> accessibleVms) {
         requireAccess(spec.name());
         spec.after().stream()
                 .filter(vm -> currentSpec.filter(current -> current.after().contains(vm)).isEmpty())
@@ -153,7 +162,11 @@ public record Caller(
         var denial = SpecPermissions.check(permissions, spec, currentSpec, accessibleVms);
         if (denial.isPresent()) {
             var names =
-                    denial.get().names().stream().map(FieldReader::toDisplayText).distinct().sorted().toList();
+                    denial.get().names().stream()
+                            .map(FieldReader::toDisplayText)
+                            .distinct()
+                            .sorted()
+                            .toList();
             throw new ProblemException(
                     forbidden(denial.get().reason() + ": " + String.join(", ", names)));
         }

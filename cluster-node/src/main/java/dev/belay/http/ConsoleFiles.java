@@ -146,7 +146,8 @@ final class ConsoleFiles extends AllDirectives {
     private void loadNoVnc() {
         var entryPoint =
                 Objects.requireNonNull(
-                        ConsoleFiles.class.getResource(NOVNC_DIRECTORY + "core/rfb.js"), NOVNC_DIRECTORY);
+                        ConsoleFiles.class.getResource(NOVNC_DIRECTORY + "core/rfb.js"),
+                        NOVNC_DIRECTORY);
         try {
             var connection = entryPoint.openConnection();
             if (connection instanceof JarURLConnection jarConnection) {
@@ -157,7 +158,8 @@ final class ConsoleFiles extends AllDirectives {
             } else {
                 var directory = Path.of(entryPoint.toURI()).resolve("../..").normalize();
                 try (var paths = Files.walk(directory)) {
-                    paths.map(file -> NOVNC_DIRECTORY + directory.relativize(file)).forEach(this::loadNoVncFile);
+                    paths.map(file -> NOVNC_DIRECTORY + directory.relativize(file))
+                            .forEach(this::loadNoVncFile);
                 }
             }
         } catch (IOException e) {

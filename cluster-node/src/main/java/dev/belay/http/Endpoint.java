@@ -9,12 +9,13 @@ import javax.net.ssl.SSLContext;
 
 /**
  * The address, authentication and TLS settings with which a node serves the HTTP API.
+ *
  * @param address the address to listen on; {@code 0.0.0.0} for all interfaces
  * @param port the port to listen on; 0 for any free port
  * @param tls the context for serving only HTTPS, or empty for plain HTTP
  * @param remoteAccess the separate listener for logins from other machines, if any
  * @param joinPortFingerprint the fingerprint of the certificate that this node presents to joining
- * nodes; empty if it has no join port
+ *     nodes; empty if it has no join port
  */
 public record Endpoint(
         String address,
@@ -29,16 +30,19 @@ public record Endpoint(
      */
     public record RemoteAccess(String address, SelfSignedCertificate certificate) {}
 
-    public Endpoint(String address, int port, SharedTokenAuth sharedToken, Optional<SSLContext> tls) {
+    public Endpoint(
+            String address, int port, SharedTokenAuth sharedToken, Optional<SSLContext> tls) {
         this(address, port, sharedToken, tls, Optional.empty(), Optional.empty());
     }
 
     public Endpoint withRemoteAccess(RemoteAccess remote) {
-        return new Endpoint(address, port, sharedToken, tls, Optional.of(remote), joinPortFingerprint);
+        return new Endpoint(
+                address, port, sharedToken, tls, Optional.of(remote), joinPortFingerprint);
     }
 
     public Endpoint withJoinPortFingerprint(Fingerprint fingerprint) {
-        return new Endpoint(address, port, sharedToken, tls, remoteAccess, Optional.of(fingerprint));
+        return new Endpoint(
+                address, port, sharedToken, tls, remoteAccess, Optional.of(fingerprint));
     }
 
     /** Returns the endpoint of the separate listener for other machines, if any. */
@@ -79,7 +83,8 @@ public record Endpoint(
      */
     private boolean isLoopback() {
         return address.equals("localhost")
-                || (NicAddresses.isIpAddress(address) && InetAddress.ofLiteral(address).isLoopbackAddress());
+                || (NicAddresses.isIpAddress(address)
+                        && InetAddress.ofLiteral(address).isLoopbackAddress());
     }
 
     public String scheme() {

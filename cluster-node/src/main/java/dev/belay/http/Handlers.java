@@ -65,7 +65,8 @@ public final class Handlers {
 
     /** Starts file I/O on a platform thread, because a hung mount would block a carrier thread. */
     public static CompletableFuture<Void> offload(String threadName, Runnable work) {
-        return CompletableFuture.runAsync(work, Thread.ofPlatform().daemon().name(threadName)::start);
+        return CompletableFuture.runAsync(
+                work, Thread.ofPlatform().daemon().name(threadName)::start);
     }
 
     /**
@@ -74,7 +75,9 @@ public final class Handlers {
      */
     public static <T> T await(CompletionStage<T> stage) {
         var future = stage.toCompletableFuture();
-        return future.isDone() ? Await.result(future) : withPermitReleased(() -> Await.result(future));
+        return future.isDone()
+                ? Await.result(future)
+                : withPermitReleased(() -> Await.result(future));
     }
 
     /** Waits for the stage's result until the timeout. A timeout does not cancel the stage. */

@@ -33,6 +33,7 @@ public final class HttpApi extends AllDirectives {
     public interface Guard {
         /**
          * Returns a route that either calls the handler or rejects the request.
+         *
          * @param operation empty if no API operation matches the request's path and method
          */
         Route guard(
@@ -66,7 +67,8 @@ public final class HttpApi extends AllDirectives {
                             return guard.guard(
                                     request,
                                     operation,
-                                    authorizedRequest -> routes.dispatch(operation, authorizedRequest));
+                                    authorizedRequest ->
+                                            routes.dispatch(operation, authorizedRequest));
                         }));
     }
 
@@ -96,12 +98,14 @@ public final class HttpApi extends AllDirectives {
 
     static HttpResponse errorResponse(HttpRequest request, Throwable failure) {
         var path = path(request);
-        return Responses.problem(ExceptionMapper.toProblem(failure, request.method().name() + " " + path), path);
+        return Responses.problem(
+                ExceptionMapper.toProblem(failure, request.method().name() + " " + path), path);
     }
 
     private ExceptionHandler exceptionHandler() {
         return ExceptionHandler.newBuilder()
-                .matchAny(failure -> extractRequest(request -> complete(errorResponse(request, failure))))
+                .matchAny(failure ->
+                        extractRequest(request -> complete(errorResponse(request, failure))))
                 .build();
     }
 
@@ -115,7 +119,11 @@ public final class HttpApi extends AllDirectives {
                                         .formatted(String.join(", ", RouteTable.fixedPaths()))))
                 .handleAll(
                         MethodRejection.class,
-                        rejections -> methodNotAllowed(rejections.stream().map(MethodRejection::supported).toList()))
+                        rejections ->
+                                methodNotAllowed(
+                                        rejections.stream()
+                                                .map(MethodRejection::supported)
+                                                .toList()))
                 .handle(
                         UnacceptedResponseContentTypeRejection.class,
                         _ ->

@@ -93,7 +93,8 @@ public final class HttpServer {
                                         1,
                                         request ->
                                                 handler.apply(
-                                                        request.addAttribute(SocketPeer.KEY, peer))),
+                                                        request.addAttribute(
+                                                                SocketPeer.KEY, peer))),
                         (_, termination) -> termination)
                 .run(materializer)
                 // A failed connection must not fail the listener.

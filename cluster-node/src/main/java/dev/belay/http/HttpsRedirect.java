@@ -37,7 +37,12 @@ final class HttpsRedirect extends SSLEngine {
             isFirstRead = false;
             var text = StandardCharsets.ISO_8859_1.decode(in.duplicate()).toString();
             if (text.startsWith("GET / ") || text.startsWith("HEAD / ")) {
-                redirectHost = HOST_HEADER.matcher(text).results().findFirst().map(header -> header.group(1));
+                redirectHost =
+                        HOST_HEADER
+                                .matcher(text)
+                                .results()
+                                .findFirst()
+                                .map(header -> header.group(1));
             }
         }
         if (redirectHost.isEmpty()) {
@@ -64,7 +69,10 @@ final class HttpsRedirect extends SSLEngine {
         redirected = true;
         out.put(response.getBytes(StandardCharsets.US_ASCII));
         return new SSLEngineResult(
-                SSLEngineResult.Status.CLOSED, HandshakeStatus.NOT_HANDSHAKING, 0, response.length());
+                SSLEngineResult.Status.CLOSED,
+                HandshakeStatus.NOT_HANDSHAKING,
+                0,
+                response.length());
     }
 
     @Override

@@ -12,11 +12,11 @@ import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.input.Mappers;
-import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.AdoptedDomain;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 

@@ -6,6 +6,7 @@ import java.util.Map;
 
 /**
  * An API error in the format of RFC 9457 (Problem Details), extended with a hint.
+ *
  * @param detail what went wrong
  * @param hint how the user can resolve the problem
  * @param extensions additional JSON members specific to this type of problem
@@ -75,6 +76,7 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
 
     /**
      * Returns the response body.
+     *
      * @param instance the request path
      */
     ObjectNode toJson(String instance) {

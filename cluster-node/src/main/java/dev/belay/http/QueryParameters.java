@@ -62,7 +62,10 @@ public record QueryParameters(Map<String, List<String>> values) {
                 .orElseThrow(() ->
                         invalidParameter(
                                 "Parameter '%s' must be %s, not '%s'"
-                                        .formatted(name, choice.describeOptions(), toDisplayText(value)),
+                                        .formatted(
+                                                name,
+                                                choice.describeOptions(),
+                                                toDisplayText(value)),
                                 example));
     }
 

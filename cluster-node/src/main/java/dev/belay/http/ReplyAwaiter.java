@@ -22,13 +22,16 @@ public record ReplyAwaiter(Duration timeout) {
 
     /**
      * Describes a request in log and error messages.
+     *
      * @param statusPath where a client can check whether the request took effect
      * @param retryAdvice explains the effect of a retry
      * @param safeToRetry whether a client may retry without checking first
      */
-    public record RequestInfo(String description, String statusPath, String retryAdvice, boolean safeToRetry) {
+    public record RequestInfo(
+            String description, String statusPath, String retryAdvice, boolean safeToRetry) {
         public static RequestInfo idempotent(String description, String statusPath) {
-            return new RequestInfo(description, statusPath, "Retrying is safe: the request is idempotent", true);
+            return new RequestInfo(
+                    description, statusPath, "Retrying is safe: the request is idempotent", true);
         }
     }
 
@@ -40,7 +43,9 @@ public record ReplyAwaiter(Duration timeout) {
     }
 
     private <S> S logAndUnwrap(
-            RequestInfo request, Supplier<Reply<S>> reply, Function<Reply.Refused<S>, Problem> toProblem) {
+            RequestInfo request,
+            Supplier<Reply<S>> reply,
+            Function<Reply.Refused<S>, Problem> toProblem) {
         Reply<S> outcome;
         try {
             outcome = reply.get();
@@ -48,7 +53,10 @@ public record ReplyAwaiter(Duration timeout) {
             log.warn("{} -> outcome unknown", request.description(), e);
             throw new ProblemException(outcomeUnknown(request, e));
         }
-        log.info("{} -> {}", request.description(), outcome instanceof Reply.Done ? "done" : outcome);
+        log.info(
+                "{} -> {}",
+                request.description(),
+                outcome instanceof Reply.Done ? "done" : outcome);
         return getOrThrow(outcome, toProblem);
     }
 
@@ -56,6 +64,7 @@ public record ReplyAwaiter(Duration timeout) {
      * Waits for the reply to a request. If no reply arrives within a third of the timeout, this
      * method also checks whether the request has already taken effect. The request is never resent,
      * because a duplicate could override a later request.
+     *
      * @param stateIfApplied returns the current state if the request's effect is visible in it
      */
     public <S> S await(
@@ -71,7 +80,8 @@ public record ReplyAwaiter(Duration timeout) {
                         // Start the remaining timeout only now, because this callback may run late
                         // on a busy machine.
                         reply.orTimeout(2 * oneThirdMillis, TimeUnit.MILLISECONDS);
-                        stateIfApplied.get()
+                        stateIfApplied
+                                .get()
                                 .thenAccept(observed ->
                                         observed.ifPresent(
                                                 state -> reply.complete(new Reply.Done<>(state))));
@@ -81,7 +91,8 @@ public record ReplyAwaiter(Duration timeout) {
     }
 
     /** Returns the reply's result, or throws the problem that corresponds to the refusal. */
-    public static <S> S getOrThrow(Reply<S> outcome, Function<Reply.Refused<S>, Problem> toProblem) {
+    public static <S> S getOrThrow(
+            Reply<S> outcome, Function<Reply.Refused<S>, Problem> toProblem) {
         return switch (outcome) {
             case Reply.Done<S>(var state) -> state;
             case Reply.Refused<S> refusal -> throw new ProblemException(toProblem.apply(refusal));
@@ -106,7 +117,8 @@ public record ReplyAwaiter(Duration timeout) {
                 Problem.Code.OUTCOME_UNKNOWN,
                 "The cluster did not confirm the request within %.1f s (%s). It may or may not have taken effect."
                         .formatted(timeout.toMillis() / 1000.0, ExceptionMapper.summarize(failure)),
-                "Check the current state first: %s. %s.".formatted(request.statusPath(), request.retryAdvice()),
+                "Check the current state first: %s. %s."
+                        .formatted(request.statusPath(), request.retryAdvice()),
                 Map.of("safeToRepeat", request.safeToRetry()));
     }
 
@@ -121,6 +133,7 @@ public record ReplyAwaiter(Duration timeout) {
 
     /**
      * Returns a function that maps every refusal to a conflict.
+     *
      * @param suffix text appended to the reason, such as " Nothing was changed."
      */
     public static <S> Function<Reply.Refused<S>, Problem> asConflict(String suffix, String hint) {
@@ -130,6 +143,7 @@ public record ReplyAwaiter(Duration timeout) {
 
     /**
      * Returns a function that maps a refusal to the problem code for its reason.
+     *
      * @param notFound the code to use if the request's target does not exist
      */
     public static <S> Function<Reply.Refused<S>, Problem> mapByReason(

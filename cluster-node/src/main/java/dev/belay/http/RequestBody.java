@@ -23,15 +23,22 @@ public final class RequestBody {
 
     /**
      * Parses the body as an object, and rejects any field that {@code reader} does not read.
+     *
      * @param expectedFields a description of the fields, for error messages
      */
-    public static <T> T read(HttpEntity.Strict body, String expectedFields, Function<FieldReader, T> reader) {
+    public static <T> T read(
+            HttpEntity.Strict body, String expectedFields, Function<FieldReader, T> reader) {
         var expectedContent = "an object with " + expectedFields;
         var syntax = syntax(body.getContentType());
         var errors = new ArrayList<FieldError>();
         FieldReader fields;
         try {
-            fields = new FieldReader(DocumentParser.readObject(text(body, expectedContent), syntax, expectedFields), "", errors);
+            fields =
+                    new FieldReader(
+                            DocumentParser.readObject(
+                                    text(body, expectedContent), syntax, expectedFields),
+                            "",
+                            errors);
         } catch (TextDecoder.UnreadableInputException e) {
             throw malformed(expectedContent, e.reason());
         }
@@ -80,7 +87,8 @@ public final class RequestBody {
     public static ProblemException malformed(String expectedContent, String reason) {
         return new ProblemException(
                 Code.MALFORMED_BODY,
-                "Cannot parse the input as %s: %s. Nothing was changed.".formatted(expectedContent, reason),
+                "Cannot parse the input as %s: %s. Nothing was changed."
+                        .formatted(expectedContent, reason),
                 "For the expected format, see GET /api/v1/openapi.yaml.");
     }
 }

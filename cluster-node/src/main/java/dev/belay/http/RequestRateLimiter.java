@@ -25,7 +25,11 @@ public final class RequestRateLimiter {
 
     public synchronized boolean tryAcquire() {
         long now = nanoClock.getAsLong();
-        availablePermits = Math.min(limit.burst(), availablePermits + limit.perSecond() * ((now - lastRefillNanos) / NANOS_PER_SECOND));
+        availablePermits =
+                Math.min(
+                        limit.burst(),
+                        availablePermits
+                                + limit.perSecond() * ((now - lastRefillNanos) / NANOS_PER_SECOND));
         lastRefillNanos = now;
         if (availablePermits < 1) {
             return false;

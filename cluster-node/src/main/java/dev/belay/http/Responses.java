@@ -1,7 +1,7 @@
 package dev.belay.http;
 
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressLine;
 import java.util.List;
 import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
@@ -50,7 +50,10 @@ public final class Responses {
     }
 
     public static HttpResponse problem(Problem problem, String instance, HttpHeader... headers) {
-        return response(problem.code().status(), PROBLEM_JSON, Json.serialize(problem.toJson(instance)))
+        return response(
+                        problem.code().status(),
+                        PROBLEM_JSON,
+                        Json.serialize(problem.toJson(instance)))
                 .addHeaders(List.of(headers));
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.http;
 
-import java.util.function.Supplier;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.decision.access.Role;
@@ -16,6 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpMethod;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
@@ -49,6 +49,7 @@ public final class RouteTable extends AllDirectives {
 
     /**
      * One operation of the OpenAPI document.
+     *
      * @param path the path segments; a segment in braces matches any value
      * @param role the minimum role required; empty if no authentication is required
      * @param isVmScoped whether the path contains the name of the target VM
@@ -72,7 +73,8 @@ public final class RouteTable extends AllDirectives {
         }
 
         public boolean isClusterWideChange() {
-            return !method.equals(HttpMethods.GET) && !CALLER_SCOPED_RESOURCES.contains(path.get(2));
+            return !method.equals(HttpMethods.GET)
+                    && !CALLER_SCOPED_RESOURCES.contains(path.get(2));
         }
 
         public boolean isPublic() {
@@ -82,8 +84,9 @@ public final class RouteTable extends AllDirectives {
 
     /**
      * Registers the handlers of all resources.
+     *
      * @throws IllegalStateException if the handlers do not match the operations of the OpenAPI
-     * document
+     *     document
      */
     RouteTable(List<Resource> resources) {
         resources.forEach(resource -> resource.register(this));
@@ -116,7 +119,8 @@ public final class RouteTable extends AllDirectives {
                                     ? Handlers.start(work)
                                     : group.submit(work);
                     return completeWithFuture(
-                            response.exceptionally(failure -> HttpApi.errorResponse(request, failure)));
+                            response.exceptionally(
+                                    failure -> HttpApi.errorResponse(request, failure)));
                 });
     }
 
@@ -157,7 +161,9 @@ public final class RouteTable extends AllDirectives {
                 .orElseGet(() ->
                         operationsAtPath(request)
                                 .map(alternative -> reject(Rejections.method(alternative.method())))
-                                .reduce(reject(), (combined, alternative) -> concat(combined, alternative)));
+                                .reduce(
+                                        reject(),
+                                        (combined, alternative) -> concat(combined, alternative)));
     }
 
     static Optional<Operation> find(HttpRequest request) {
@@ -191,7 +197,10 @@ public final class RouteTable extends AllDirectives {
                                     .propertyStream()
                                     .filter(method -> method.getValue().has("x-role"))
                                     .map(method ->
-                                            parseOperation(path.getKey(), method.getKey(), method.getValue())))
+                                            parseOperation(
+                                                    path.getKey(),
+                                                    method.getKey(),
+                                                    method.getValue())))
                     .toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -31,8 +31,9 @@ public final class SharedToken {
 
     /**
      * Reads the token from a file.
+     *
      * @throws IllegalArgumentException if the file is missing or contains no valid token; the
-     * message never includes the file's content
+     *     message never includes the file's content
      */
     public static SharedToken read(Path file) throws IOException {
         if (!Files.exists(file)) {
@@ -40,7 +41,8 @@ public final class SharedToken {
         }
         var secret = new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1).strip();
         if (!TOKEN_PATTERN.matcher(secret).matches()) {
-            throw invalidTokenFile(file, secret.isEmpty() ? "the file is empty" : "its content is invalid");
+            throw invalidTokenFile(
+                    file, secret.isEmpty() ? "the file is empty" : "its content is invalid");
         }
         if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
             LOG.warn("token file {} is world-readable; run: chmod o-r {}", file, file);

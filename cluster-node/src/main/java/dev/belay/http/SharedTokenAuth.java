@@ -35,26 +35,32 @@ public final class SharedTokenAuth {
      * cannot be a cross-site forgery, because browsers never add the token automatically.
      */
     public boolean matches(Optional<String> authorization) {
-        return bearerToken(authorization).flatMap(presented -> token.filter(configured -> configured.matches(presented))).isPresent();
+        return bearerToken(authorization)
+                .flatMap(presented -> token.filter(configured -> configured.matches(presented)))
+                .isPresent();
     }
 
     /** Extracts the bearer token from an {@code Authorization} header, without validating it. */
     public static Optional<String> bearerToken(Optional<String> authorization) {
         return authorization
-                .filter(header -> header.regionMatches(true, 0, BEARER_PREFIX, 0, BEARER_PREFIX.length()))
+                .filter(header ->
+                        header.regionMatches(true, 0, BEARER_PREFIX, 0, BEARER_PREFIX.length()))
                 .map(header -> header.substring(BEARER_PREFIX.length()).strip());
     }
 
     /** Returns the signed cookie value for a session; empty if this node has no token. */
     public Optional<String> signSession(TokenSession session) {
-        return token.map(configured -> session.text() + "." + configured.sign("session " + session.text()));
+        return token.map(
+                configured -> session.text() + "." + configured.sign("session " + session.text()));
     }
 
     /** Returns the session of a correctly signed cookie. The session may be expired or revoked. */
     public Optional<TokenSession> verifySession(String cookie) {
         return TokenSession.parse(cookie.split("\\.", 2)[0])
                 .filter(session ->
-                        signSession(session).filter(signed -> constantTimeEquals(signed, cookie)).isPresent());
+                        signSession(session)
+                                .filter(signed -> constantTimeEquals(signed, cookie))
+                                .isPresent());
     }
 
     private static boolean constantTimeEquals(String expected, String actual) {
@@ -64,6 +70,7 @@ public final class SharedTokenAuth {
 
     /**
      * Returns the problem for an unauthenticated request.
+     *
      * @param hasCredentials whether the client sent invalid credentials, as opposed to none
      * @param hasAccounts whether the cluster has accounts with which users can log in
      */

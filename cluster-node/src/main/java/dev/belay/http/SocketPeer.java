@@ -17,7 +17,8 @@ import org.apache.pekko.http.javadsl.model.AttributeKey;
  * the socket is established and has an inode.
  */
 public final class SocketPeer {
-    public static final AttributeKey<SocketPeer> KEY = AttributeKey.create("peer", SocketPeer.class);
+    public static final AttributeKey<SocketPeer> KEY =
+            AttributeKey.create("peer", SocketPeer.class);
 
     private static final List<String> SOCKET_TABLES = List.of("net/tcp", "net/tcp6");
     private static final String STATE_ESTABLISHED = "01";
@@ -42,9 +43,11 @@ public final class SocketPeer {
 
     /**
      * Creates the peer of a connection.
+     *
      * @param procDirectory this process's directory in {@code /proc}
      */
-    SocketPeer(InetSocketAddress clientAddress, InetSocketAddress serverAddress, Path procDirectory) {
+    SocketPeer(
+            InetSocketAddress clientAddress, InetSocketAddress serverAddress, Path procDirectory) {
         this.clientAddress = clientAddress;
         this.serverAddress = serverAddress;
         this.procDirectory = procDirectory;
@@ -94,11 +97,14 @@ public final class SocketPeer {
                 var row =
                         lines.map(line -> line.strip().split("\\s+"))
                                 .filter(columns -> columns.length > INODE_COLUMN)
-                                .filter(columns -> columns[LOCAL_ADDRESS_COLUMN].equals(from) && columns[REMOTE_ADDRESS_COLUMN].equals(to))
+                                .filter(columns ->
+                                        columns[LOCAL_ADDRESS_COLUMN].equals(from)
+                                                && columns[REMOTE_ADDRESS_COLUMN].equals(to))
                                 .findFirst();
                 if (row.isPresent()) {
                     var columns = row.get();
-                    return columns[STATE_COLUMN].equals(STATE_ESTABLISHED) && !columns[INODE_COLUMN].equals(NO_INODE)
+                    return columns[STATE_COLUMN].equals(STATE_ESTABLISHED)
+                                    && !columns[INODE_COLUMN].equals(NO_INODE)
                             ? OptionalInt.of(Integer.parseUnsignedInt(columns[UID_COLUMN]))
                             : OptionalInt.empty();
                 }

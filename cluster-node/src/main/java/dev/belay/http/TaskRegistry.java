@@ -42,6 +42,7 @@ public final class TaskRegistry {
 
     /**
      * A long-running operation as the API shows it.
+     *
      * @param operation the ID of the corresponding API operation
      * @param message the task's warnings, or the reason why it failed
      */
@@ -57,10 +58,16 @@ public final class TaskRegistry {
             Optional<Long> bytes,
             Optional<Long> totalBytes,
             Optional<String> waitingFor) {
-        private Task withProgress(State newState, int newPercent, Optional<String> extraMessage, Optional<ProgressLine> progress) {
+        private Task withProgress(
+                State newState,
+                int newPercent,
+                Optional<String> extraMessage,
+                Optional<ProgressLine> progress) {
             var byteCount = progress.flatMap(ProgressLine::bytes);
             var text =
-                    extraMessage.map(extra -> message.isEmpty() ? extra : message + " " + extra).orElse(message);
+                    extraMessage
+                            .map(extra -> message.isEmpty() ? extra : message + " " + extra)
+                            .orElse(message);
             return new Task(
                     id,
                     operation,
@@ -134,7 +141,9 @@ public final class TaskRegistry {
                     return line;
                 })
                 .watchTermination((task, termination) -> {
-                    var _ = termination.whenComplete((_, failure) -> onTerminated(id, failure != null));
+                    var _ =
+                            termination.whenComplete(
+                                    (_, failure) -> onTerminated(id, failure != null));
                     return task;
                 });
     }
@@ -151,7 +160,9 @@ public final class TaskRegistry {
 
     private synchronized void onProgress(long id, ProgressLine progress) {
         var state =
-                progress.done() ? State.DONE : progress.error().isPresent() ? State.FAILED : State.RUNNING;
+                progress.done()
+                        ? State.DONE
+                        : progress.error().isPresent() ? State.FAILED : State.RUNNING;
         int percent = progress.done() ? 100 : progress.percent();
         var message = progress.error().or(progress::warning);
         tasks.computeIfPresent(
@@ -171,8 +182,13 @@ public final class TaskRegistry {
                                         Optional.of("Lost the connection to the server.")
                                                 .filter(_ -> streamFailed),
                                         Optional.empty()));
-        var finished = tasks.keySet().stream().filter(taskId -> !killSwitches.containsKey(taskId)).toList();
-        finished.stream().limit(Math.max(0, finished.size() - MAX_FINISHED_TASKS)).forEach(tasks::remove);
+        var finished =
+                tasks.keySet().stream()
+                        .filter(taskId -> !killSwitches.containsKey(taskId))
+                        .toList();
+        finished.stream()
+                .limit(Math.max(0, finished.size() - MAX_FINISHED_TASKS))
+                .forEach(tasks::remove);
     }
 
     public synchronized void cancel(long id) {
@@ -185,12 +201,14 @@ public final class TaskRegistry {
      * it throws, the stream ends with an error line.
      */
     public static Source<ProgressLine, ?> chain(
-            Source<ProgressLine, ?> first, Function<ProgressLine, Source<ProgressLine, ?>> startSecond) {
+            Source<ProgressLine, ?> first,
+            Function<ProgressLine, Source<ProgressLine, ?>> startSecond) {
         return first.flatMapConcat(progress -> {
             if (!progress.done()) {
                 return Source.single(progress);
             }
-            var warning = Source.from(progress.warning().map(ProgressLine::ofWarning).stream().toList());
+            var warning =
+                    Source.from(progress.warning().map(ProgressLine::ofWarning).stream().toList());
             var secondStream =
                     Handlers.<Source<ProgressLine, ?>>start(() -> startSecond.apply(progress))
                             .exceptionally(TaskRegistry::errorStream);
@@ -203,6 +221,7 @@ public final class TaskRegistry {
 
     private static Source<ProgressLine, ?> errorStream(Throwable failure) {
         var problem = ExceptionMapper.toProblem(failure, "task");
-        return Source.single(ProgressLine.failed((problem.detail() + " " + problem.hint()).strip()));
+        return Source.single(
+                ProgressLine.failed((problem.detail() + " " + problem.hint()).strip()));
     }
 }

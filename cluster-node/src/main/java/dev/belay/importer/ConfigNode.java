@@ -72,7 +72,8 @@ final class ConfigNode {
         if (byName == null) {
             byName = new HashMap<>();
             for (var child : children) {
-                byName.computeIfAbsent(DescriptionValues.toKeyword(child.name), _ -> new ArrayList<>())
+                byName.computeIfAbsent(
+                                DescriptionValues.toKeyword(child.name), _ -> new ArrayList<>())
                         .add(child);
             }
             childrenByName = byName;

@@ -83,7 +83,17 @@ final class DescriptionValues {
      */
     static boolean parseFlag(String text, String setting) {
         return isTrue(
-                requireOneOf(toKeyword(text), setting, "true", "false", "yes", "no", "on", "off", "1", "0"));
+                requireOneOf(
+                        toKeyword(text),
+                        setting,
+                        "true",
+                        "false",
+                        "yes",
+                        "no",
+                        "on",
+                        "off",
+                        "1",
+                        "0"));
     }
 
     /** Returns the text if it is empty or among the allowed values, and throws otherwise. */
@@ -109,11 +119,13 @@ final class DescriptionValues {
 
     /**
      * Parses a positive number and multiplies it by the unit.
+     *
      * @param label the name of the value in error messages, such as {@code memory size}
      */
     static long parseAmount(String text, long unit, String label) {
         if (text.isEmpty()) {
-            throw new ImportException("The description gives no " + label + ".", REMEDY_FIX_DESCRIPTION);
+            throw new ImportException(
+                    "The description gives no " + label + ".", REMEDY_FIX_DESCRIPTION);
         }
         return parseNumber(text)
                         .filter(count -> count > 0 && count <= Long.MAX_VALUE / unit)
@@ -123,7 +135,8 @@ final class DescriptionValues {
 
     static ImportException invalidValue(String label, String text) {
         return new ImportException(
-                "The description has an invalid %s: %s.".formatted(label, quote(text)), REMEDY_FIX_DESCRIPTION);
+                "The description has an invalid %s: %s.".formatted(label, quote(text)),
+                REMEDY_FIX_DESCRIPTION);
     }
 
     /**

@@ -1,14 +1,15 @@
 package dev.belay.importer;
 
-import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.NicModel;
 import java.util.List;
 import java.util.Optional;
 
 /**
  * A VM to be imported, as read from another hypervisor's VM description (an OVF or VMX file, for
  * example). All text comes from that description and is untrusted.
+ *
  * @param startOrder if the description holds several VMs, those with a lower number start first
  * @param disks the boot disk, followed by the other disks in their original order
  * @param warnings messages about devices and settings that are not imported
@@ -34,8 +35,9 @@ public record ForeignVm(
 
     /**
      * A disk of the guest.
+     *
      * @param id the ID to use in {@code --disk ID=PATH}, such as {@code scsi0}; unique within the
-     * VM
+     *     VM
      * @param controller the original controller model, such as {@code LSI SAS}
      * @param virtio whether the guest already has virtio storage drivers
      * @param sizeBytes the virtual size, if declared
@@ -52,12 +54,13 @@ public record ForeignVm(
 
     /**
      * A disk image file.
+     *
      * @param reference the path exactly as in the description, so it may be an absolute or Windows
-     * path
+     *     path
      * @param format a qemu-img format name, if declared
      * @param length the file length in bytes, if declared
      * @param minParentCount the minimum number of parent (backing) images, according to the
-     * description
+     *     description
      */
     public record ImageFile(
             String reference,
@@ -82,6 +85,7 @@ public record ForeignVm(
 
     /**
      * A disk in a XenServer export (XVA), which is stored as chunks of 1 MiB.
+     *
      * @param directory the archive directory that holds the chunks, such as {@code Ref:12}
      */
     public record XvaChunks(String directory) implements DiskLocation {}
@@ -90,6 +94,7 @@ public record ForeignVm(
 
     /**
      * A NIC of the guest.
+     *
      * @param network the original network, switch or bridge; an empty string if unspecified
      * @param model the model to use in Belay, chosen so that the guest most likely has a driver
      * @param sourceModel the original model, such as {@code vmxnet3}

@@ -2,9 +2,9 @@ package dev.belay.importer;
 
 import dev.belay.input.NicAddresses;
 import dev.belay.input.PlainText;
-import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -50,7 +50,8 @@ final class ForeignVmBuilder {
 
     static void checkVmCount(int count) {
         if (count == 0) {
-            throw new ImportException("The description contains no VM.", DescriptionValues.REMEDY_EXPORT_AGAIN);
+            throw new ImportException(
+                    "The description contains no VM.", DescriptionValues.REMEDY_EXPORT_AGAIN);
         }
         if (count > MAX_VMS) {
             throw new ImportException(
@@ -107,7 +108,10 @@ final class ForeignVmBuilder {
     }
 
     void memory(String amount, long bytesPerUnit) {
-        memoryMiB = Math.ceilDiv(DescriptionValues.parseAmount(amount, bytesPerUnit, "memory size"), DescriptionValues.MIB);
+        memoryMiB =
+                Math.ceilDiv(
+                        DescriptionValues.parseAmount(amount, bytesPerUnit, "memory size"),
+                        DescriptionValues.MIB);
     }
 
     void guestOs(Optional<GuestOs> detectedOs) {
@@ -124,7 +128,9 @@ final class ForeignVmBuilder {
      */
     void xenFirmware(String type, String secureBoot) {
         boolean uefi =
-                DescriptionValues.requireOneOf(DescriptionValues.toKeyword(type), "firmware", "bios", "uefi").equals("uefi");
+                DescriptionValues.requireOneOf(
+                                DescriptionValues.toKeyword(type), "firmware", "bios", "uefi")
+                        .equals("uefi");
         boolean auto = secureBoot.equals("auto");
         firmware(uefi, uefi && !auto && DescriptionValues.parseFlag(secureBoot, "secureboot"));
         warnIf(
@@ -175,8 +181,9 @@ final class ForeignVmBuilder {
 
     /**
      * Adds a disk, and returns its ID.
+     *
      * @param bootOrder lower values come first; disks without a boot order follow in insertion
-     * order
+     *     order
      */
     String addDisk(
             String slot,
@@ -191,7 +198,9 @@ final class ForeignVmBuilder {
             case ForeignVm.ProxmoxVolume volume -> checkText(volume.reference(), "disk volume");
             case ForeignVm.XvaChunks _, ForeignVm.BlankDisk _ -> {}
         }
-        var baseId = DescriptionValues.firstNonEmpty(DescriptionValues.truncate(slot, 60).replaceAll("[^\\w.:-]", "_"), "disk");
+        var baseId =
+                DescriptionValues.firstNonEmpty(
+                        DescriptionValues.truncate(slot, 60).replaceAll("[^\\w.:-]", "_"), "disk");
         var id = diskIds.contains(baseId) ? baseId + "-" + (disks.size() + 1) : baseId;
         while (!diskIds.add(id)) {
             id += "x";
@@ -209,6 +218,7 @@ final class ForeignVmBuilder {
 
     /**
      * Adds a NIC, and returns the name to use for it in messages.
+     *
      * @param vlan a VLAN ID, or an empty string
      */
     String addNic(String network, String mac, String model, String vlan) {
@@ -216,7 +226,8 @@ final class ForeignVmBuilder {
         if (network.length() > MAX_TEXT_LENGTH) {
             throw DescriptionValues.invalidValue("network name", network);
         }
-        var vlanId = DescriptionValues.parseNumber(vlan).filter(number -> number <= NicSpec.MAX_VLAN);
+        var vlanId =
+                DescriptionValues.parseNumber(vlan).filter(number -> number <= NicSpec.MAX_VLAN);
         if (!vlan.isEmpty() && vlanId.isEmpty()) {
             throw DescriptionValues.invalidValue("VLAN ID", vlan);
         }
@@ -243,7 +254,9 @@ final class ForeignVmBuilder {
         if (sourceModel.equals("e1000") || sourceModel.startsWith("e1000-")) {
             return NicModel.E1000;
         }
-        return sourceModel.startsWith("pcnet") || sourceModel.equals("vlance") || sourceModel.equals("rtl8139")
+        return sourceModel.startsWith("pcnet")
+                        || sourceModel.equals("vlance")
+                        || sourceModel.equals("rtl8139")
                 ? NicModel.RTL8139
                 : NicModel.E1000E;
     }
@@ -260,7 +273,9 @@ final class ForeignVmBuilder {
 
     ForeignVm build() {
         if (memoryMiB == 0) {
-            throw new ImportException("The description gives no memory size.", DescriptionValues.REMEDY_FIX_DESCRIPTION);
+            throw new ImportException(
+                    "The description gives no memory size.",
+                    DescriptionValues.REMEDY_FIX_DESCRIPTION);
         }
         return new ForeignVm(
                 Optional.of(name).filter(text -> !text.isBlank()),
@@ -289,7 +304,9 @@ final class ForeignVmBuilder {
     }
 
     private static void checkText(String text, String label) {
-        if (text.isBlank() || text.length() > MAX_TEXT_LENGTH || !PlainText.maskControlCharacters(text).equals(text)) {
+        if (text.isBlank()
+                || text.length() > MAX_TEXT_LENGTH
+                || !PlainText.maskControlCharacters(text).equals(text)) {
             throw DescriptionValues.invalidValue(label, text);
         }
     }

@@ -1,16 +1,16 @@
 package dev.belay.importer;
 
-import dev.belay.input.NicAddresses;
 import dev.belay.input.Amounts;
+import dev.belay.input.NicAddresses;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecReader;
 import java.util.ArrayList;
@@ -47,7 +47,10 @@ final class HardwareMapper {
         if (vm.disks().size() > maxDisks) {
             var reason = internalDisks == 0 ? "" : ", because Secure Boot and a TPM use one each";
             throw limitExceeded(
-                    vm, vm.disks().size() + " disks", "at most " + maxDisks + reason, "Detach disks");
+                    vm,
+                    vm.disks().size() + " disks",
+                    "at most " + maxDisks + reason,
+                    "Detach disks");
         }
         if (vm.nics().size() > SpecReader.MAX_NICS) {
             throw limitExceeded(
@@ -58,17 +61,16 @@ final class HardwareMapper {
         }
         if (vm.cpus() < 1 || vm.cpus() > SpecReader.MAX_CPUS) {
             throw limitExceeded(
-                    vm,
-                    vm.cpus() + " CPUs",
-                    "1 to " + SpecReader.MAX_CPUS,
-                    "Change the CPU count");
+                    vm, vm.cpus() + " CPUs", "1 to " + SpecReader.MAX_CPUS, "Change the CPU count");
         }
         if (vm.memoryMiB() < SpecReader.MIN_MEMORY_MIB
                 || vm.memoryMiB() > SpecReader.MAX_MEMORY_MIB) {
             throw limitExceeded(
                     vm,
                     formatSize(vm.memoryMiB()) + " of memory",
-                    formatSize(SpecReader.MIN_MEMORY_MIB) + " to " + formatSize(SpecReader.MAX_MEMORY_MIB),
+                    formatSize(SpecReader.MIN_MEMORY_MIB)
+                            + " to "
+                            + formatSize(SpecReader.MAX_MEMORY_MIB),
                     "Change the memory size");
         }
         for (var disk : vm.disks()) {
@@ -76,14 +78,17 @@ final class HardwareMapper {
                 throw limitExceeded(
                         vm,
                         "a disk of %s (%s)"
-                                .formatted(formatSize(sizeMiB(disk)), DescriptionValues.toDisplayText(disk.id(), 70)),
+                                .formatted(
+                                        formatSize(sizeMiB(disk)),
+                                        DescriptionValues.toDisplayText(disk.id(), 70)),
                         "at most " + formatSize(Amounts.MAX_DISK_MIB),
                         "Shrink or detach the disk");
             }
         }
     }
 
-    private static ImportException limitExceeded(ForeignVm vm, String actual, String limit, String remedy) {
+    private static ImportException limitExceeded(
+            ForeignVm vm, String actual, String limit, String remedy) {
         var subject = vm.name().map(text -> "VM " + DescriptionValues.quote(text)).orElse("The VM");
         return new ImportException(
                 "%s has %s, but Belay supports %s.".formatted(subject, actual, limit),
@@ -166,7 +171,9 @@ final class HardwareMapper {
                                     disk.location() instanceof ForeignVm.BlankDisk ? "empty, " : "",
                                     describeChange(
                                             disk.controller(),
-                                            useSata ? DiskControllerNames.SATA : DiskControllerNames.VIRTIO)));
+                                            useSata
+                                                    ? DiskControllerNames.SATA
+                                                    : DiskControllerNames.VIRTIO)));
         }
         if (disks.isEmpty()) {
             warnings.add("The VM has no disks, so it has nothing to boot from.");
@@ -176,18 +183,25 @@ final class HardwareMapper {
         if (!disksWithoutSataPort.isEmpty()) {
             warnings.add(
                     "A VM has only %d SATA ports, so the guest needs a virtio driver for %s."
-                            .formatted(SpecReader.MAX_SATA_DEVICES, String.join(", ", disksWithoutSataPort)));
+                            .formatted(
+                                    SpecReader.MAX_SATA_DEVICES,
+                                    String.join(", ", disksWithoutSataPort)));
         }
         return disks;
     }
 
     private void warnAboutController(String bootController) {
-        if (isWindows() && !bootController.equals(DiskControllerNames.SATA) && !bootController.equals(DiskControllerNames.VIRTIO)) {
+        if (isWindows()
+                && !bootController.equals(DiskControllerNames.SATA)
+                && !bootController.equals(DiskControllerNames.VIRTIO)) {
             warnings.add(
                     "Windows may not boot from SATA if it has never used it. In that case, start it once at the source with a SATA disk attached, and import it again.");
         }
         if (!isWindows()
-                && List.of(DiskControllerNames.VIRTIO_SCSI, DiskControllerNames.NVME, DiskControllerNames.XEN)
+                && List.of(
+                                DiskControllerNames.VIRTIO_SCSI,
+                                DiskControllerNames.NVME,
+                                DiskControllerNames.XEN)
                         .contains(bootController)) {
             warnings.add(
                     "The disks get different device names. Make sure that /etc/fstab and the boot loader refer to them by UUID or label.");
@@ -199,7 +213,10 @@ final class HardwareMapper {
         var usedMacs = new HashSet<String>();
         for (var nic : vm.nics()) {
             var target = networkMapper.targetFor(nic.network()).orElseThrow();
-            var originalMac = nic.mac().flatMap(NicAddresses::parseMac).filter(mac -> !usedMacs.contains(mac));
+            var originalMac =
+                    nic.mac()
+                            .flatMap(NicAddresses::parseMac)
+                            .filter(mac -> !usedMacs.contains(mac));
             var mac = originalMac.orElse(NicAddresses.generateMac(name, nics.size()));
             for (int index = SpecReader.MAX_NICS; !usedMacs.add(mac); index++) {
                 mac = NicAddresses.generateMac(name, index);
@@ -253,7 +270,9 @@ final class HardwareMapper {
     }
 
     private static String describeChange(String before, String after) {
-        return before.equals(after) ? after : "was %s, now %s".formatted(DescriptionValues.toDisplayText(before, 31), after);
+        return before.equals(after)
+                ? after
+                : "was %s, now %s".formatted(DescriptionValues.toDisplayText(before, 31), after);
     }
 
     private static long sizeMiB(ForeignVm.Disk disk) {

@@ -45,9 +45,13 @@ final class HyperVReader {
                 isTrue(memory.text("dynamic_memory_enabled")),
                 "Dynamic memory is not supported, so the VM gets its startup memory. Increase memoryMiB if it needs more.");
         boolean uefi =
-                DescriptionValues.requireOneOf(root.text("properties", "subtype"), "subtype", "0", "1").equals("1");
+                DescriptionValues.requireOneOf(
+                                root.text("properties", "subtype"), "subtype", "0", "1")
+                        .equals("1");
         builder.firmware(
-                uefi, DescriptionValues.parseFlag(root.text(BIOS_KEY, "secure_boot_enabled"), "secure_boot_enabled"));
+                uefi,
+                DescriptionValues.parseFlag(
+                        root.text(BIOS_KEY, "secure_boot_enabled"), "secure_boot_enabled"));
         builder.uuid(root.text(BIOS_KEY, "bios_guid"));
         var security = root.atPath("security", "settings");
         builder.tpm(DescriptionValues.parseFlag(security.text("tpm_enabled"), "tpm_enabled"));
@@ -90,20 +94,22 @@ final class HyperVReader {
         return root.children().stream()
                 .filter(device -> device.name().startsWith("_"))
                 .sorted(
-                        Comparator.comparing(
-                                device -> manifestEntryByDevice.getOrDefault(toKeyword(device.name()), "~")))
+                        Comparator.comparing(device ->
+                                manifestEntryByDevice.getOrDefault(toKeyword(device.name()), "~")))
                 .toList();
     }
 
     /**
      * Reads the drives of a storage device. The IDE device has two controllers, while each SCSI
      * controller is a separate device.
+     *
      * @param scsiIndex empty for the IDE device
      */
     private void readDrives(ConfigNode device, Optional<Integer> scsiIndex) {
         for (var controller : numberedChildren(device, "controller")) {
             for (var drive : numberedChildren(controller.node(), "drive")) {
-                var bus = scsiIndex.map(index -> "scsi" + index).orElse("ide" + controller.number());
+                var bus =
+                        scsiIndex.map(index -> "scsi" + index).orElse("ide" + controller.number());
                 readDrive(
                         drive.node(),
                         bus + ":" + drive.number(),
@@ -118,7 +124,8 @@ final class HyperVReader {
         return parent.children().stream()
                 .filter(child -> child.name().startsWith(prefix))
                 .flatMap(child ->
-                        DescriptionValues.parseNumber(child.name().substring(prefix.length())).stream()
+                        DescriptionValues.parseNumber(child.name().substring(prefix.length()))
+                                .stream()
                                 .map(number -> new NumberedNode(number, child)))
                 .sorted(Comparator.comparingLong(NumberedNode::number))
                 .toList();
@@ -145,9 +152,11 @@ final class HyperVReader {
         var path = drive.text("pathname");
         var location = new ForeignVm.ImageFile(path, Optional.empty(), false);
         var id = builder.addDisk(slot, location, controller, Optional.empty(), Optional.empty());
-        builder.warnIf(DescriptionValues.extension(path).startsWith("avhd"), ImportWarnings.SNAPSHOTS);
         builder.warnIf(
-                isTrue(drive.text("persistent_reservations_supported")), ImportWarnings.sharedDisk(id));
+                DescriptionValues.extension(path).startsWith("avhd"), ImportWarnings.SNAPSHOTS);
+        builder.warnIf(
+                isTrue(drive.text("persistent_reservations_supported")),
+                ImportWarnings.sharedDisk(id));
     }
 
     private void readNic(ConfigNode device, String model) {
@@ -169,9 +178,12 @@ final class HyperVReader {
     }
 
     private void addWarnings(ConfigNode root) {
-        var snapshotCount = DescriptionValues.parseNumber(root.text("global_settings", "snapshots", "list", "size"));
+        var snapshotCount =
+                DescriptionValues.parseNumber(
+                        root.text("global_settings", "snapshots", "list", "size"));
         builder.warnIf(snapshotCount.orElse(0L) > 0, ImportWarnings.SNAPSHOTS);
-        builder.warnIf(!root.text("savedstate", "vsvlocation").isEmpty(), ImportWarnings.SAVED_MEMORY);
+        builder.warnIf(
+                !root.text("savedstate", "vsvlocation").isEmpty(), ImportWarnings.SAVED_MEMORY);
         for (var port : root.atPath(SERIAL_KEY).children()) {
             if (!port.text("connection").isEmpty()) {
                 builder.warn(ImportWarnings.serialPort(port.text("connection")));

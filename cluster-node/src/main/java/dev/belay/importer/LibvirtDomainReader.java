@@ -35,7 +35,8 @@ final class LibvirtDomainReader {
         requireSupportedGuestType(os.atPath("type"));
         builder.name(domain.text("name"));
         builder.uuid(domain.text("uuid"));
-        var cpus = firstNonEmpty(domain.atPath("vcpu").attribute("current"), domain.text("vcpu"), "1");
+        var cpus =
+                firstNonEmpty(domain.atPath("vcpu").attribute("current"), domain.text("vcpu"), "1");
         builder.cpus(DescriptionValues.parseAmount(cpus, 1, "CPU count"));
         var memory = domain.find("memory").orElseGet(() -> domain.atPath("currentMemory"));
         builder.memory(memory.text(), bytesPerUnit(firstNonEmpty(memory.attribute("unit"), "KiB")));
@@ -53,7 +54,8 @@ final class LibvirtDomainReader {
         for (var controller : devices.findAll("controller")) {
             if (controller.attribute("type").equals("scsi")) {
                 scsiModelsByIndex.put(
-                        firstNonEmpty(controller.attribute("index"), "0"), controller.attribute("model"));
+                        firstNonEmpty(controller.attribute("index"), "0"),
+                        controller.attribute("model"));
             }
         }
         devices.findAll("disk").forEach(this::readDisk);
@@ -106,7 +108,8 @@ final class LibvirtDomainReader {
             throw DescriptionValues.invalidValue("memory unit", text);
         }
         return Math.powExact(
-                matcher.group(2).equals("b") ? 1000L : 1024L, "kmgtpe".indexOf(matcher.group(1)) + 1);
+                matcher.group(2).equals("b") ? 1000L : 1024L,
+                "kmgtpe".indexOf(matcher.group(1)) + 1);
     }
 
     /**
@@ -115,12 +118,18 @@ final class LibvirtDomainReader {
      */
     private static Optional<GuestOs> detectGuestOs(ConfigNode domain) {
         var id = domain.atPath("metadata", "libosinfo", "os").attribute("id");
-        return GuestOsDetector.fromLabels(id, domain.atPath("features").has("hyperv") ? "windows" : "");
+        return GuestOsDetector.fromLabels(
+                id, domain.atPath("features").has("hyperv") ? "windows" : "");
     }
 
     private static boolean isUefi(ConfigNode os) {
-        return DescriptionValues.requireOneOf(os.attribute("firmware"), "firmware", "bios", "efi").equals("efi")
-                || DescriptionValues.requireOneOf(os.atPath("loader").attribute("type"), "loader type", "rom", "pflash")
+        return DescriptionValues.requireOneOf(os.attribute("firmware"), "firmware", "bios", "efi")
+                        .equals("efi")
+                || DescriptionValues.requireOneOf(
+                                os.atPath("loader").attribute("type"),
+                                "loader type",
+                                "rom",
+                                "pflash")
                         .equals("pflash")
                 || toKeyword(os.text("loader")).matches(".*(ovmf|edk2).*");
     }
@@ -134,14 +143,19 @@ final class LibvirtDomainReader {
         for (var feature : os.atPath("firmware").findAll("feature")) {
             features.put(
                     feature.attribute("name"),
-                    DescriptionValues.parseFlag(feature.attribute("enabled"), "a firmware feature"));
+                    DescriptionValues.parseFlag(
+                            feature.attribute("enabled"), "a firmware feature"));
         }
-        var template = toKeyword(DescriptionValues.fileName(os.atPath("nvram").attribute("template")));
+        var template =
+                toKeyword(DescriptionValues.fileName(os.atPath("nvram").attribute("template")));
         boolean supported =
                 features.getOrDefault(
-                        "secure-boot", DescriptionValues.parseFlag(os.atPath("loader").attribute("secure"), "secure"));
+                        "secure-boot",
+                        DescriptionValues.parseFlag(
+                                os.atPath("loader").attribute("secure"), "secure"));
         boolean keysEnrolled = template.contains("secboot") || template.matches(".*[.-]ms[.-].*");
-        return features.getOrDefault("enrolled-keys", template.isEmpty() ? supported : keysEnrolled);
+        return features.getOrDefault(
+                "enrolled-keys", template.isEmpty() ? supported : keysEnrolled);
     }
 
     private void readDisk(ConfigNode disk) {
@@ -152,10 +166,12 @@ final class LibvirtDomainReader {
                         source.attribute("dev"),
                         source.attribute("volume"));
         var device =
-                DescriptionValues.requireOneOf(disk.attribute("device"), "device", "disk", "lun", "cdrom", "floppy");
+                DescriptionValues.requireOneOf(
+                        disk.attribute("device"), "device", "disk", "lun", "cdrom", "floppy");
         if (device.equals("cdrom") || device.equals("floppy")) {
             var iso = firstNonEmpty(path, source.attribute("name"));
-            builder.warnIf(device.equals("cdrom") && !iso.isEmpty(), ImportWarnings.attachedIso(iso));
+            builder.warnIf(
+                    device.equals("cdrom") && !iso.isEmpty(), ImportWarnings.attachedIso(iso));
             return;
         }
         // If the file is encrypted, or the disk is only a slice of the file, the user has to
@@ -166,7 +182,8 @@ final class LibvirtDomainReader {
                 builder.addDisk(
                         disk.atPath("target").attribute("dev"),
                         path.isEmpty() || needsConversion
-                                ? new ForeignVm.ExternalDisk(firstNonEmpty(path, describeExternalSource(disk)))
+                                ? new ForeignVm.ExternalDisk(
+                                        firstNonEmpty(path, describeExternalSource(disk)))
                                 : new ForeignVm.ImageFile(
                                         path,
                                         Optional.of(diskFormat(disk)),
@@ -177,8 +194,10 @@ final class LibvirtDomainReader {
                         Optional.empty(),
                         disk.find("boot")
                                 .map(boot ->
-                                        DescriptionValues.parseAmount(boot.attribute("order"), 1, "boot order")));
-        ForeignVmBuilder.checkSectorSize("Disk " + id, disk.atPath("blockio").attribute("logical_block_size"));
+                                        DescriptionValues.parseAmount(
+                                                boot.attribute("order"), 1, "boot order")));
+        ForeignVmBuilder.checkSectorSize(
+                "Disk " + id, disk.atPath("blockio").attribute("logical_block_size"));
         builder.warnIf(
                 needsConversion,
                 "Disk %s is encrypted, or is only a part of its file. The file given with --disk must be a plain copy."
@@ -236,7 +255,9 @@ final class LibvirtDomainReader {
 
     private void readNic(ConfigNode device) {
         if (device.attribute("type").equals("hostdev")) {
-            builder.warn(ImportWarnings.passthrough("network", device.atPath("mac").attribute("address")));
+            builder.warn(
+                    ImportWarnings.passthrough(
+                            "network", device.atPath("mac").attribute("address")));
             return;
         }
         var source = device.atPath("source");
@@ -259,6 +280,7 @@ final class LibvirtDomainReader {
                 tags.isEmpty() && !source.attribute("portgroup").isEmpty(),
                 ImportWarnings.possibleVlan(source.attribute("network")));
         builder.warnIf(
-                device.atPath("link").attribute("state").equals("down"), ImportWarnings.disconnectedDevice(nic));
+                device.atPath("link").attribute("state").equals("down"),
+                ImportWarnings.disconnectedDevice(nic));
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.importer;
 
-import static dev.belay.importer.DescriptionValues.quoteList;
 import static dev.belay.importer.DescriptionValues.quote;
+import static dev.belay.importer.DescriptionValues.quoteList;
 
 import dev.belay.model.spec.NicSpec;
 import dev.belay.spec.SpecReader;
@@ -30,8 +30,12 @@ final class NetworkMapper {
         this.bridges = new TreeSet<>(bridges);
         for (var flag : flagValues) {
             int separator = flag.lastIndexOf('=');
-            var source = Optional.of(separator).filter(index -> index >= 0).map(index -> flag.substring(0, index));
-            if (targetsBySource.put(source, parseTarget(flag.substring(separator + 1), flag)) != null) {
+            var source =
+                    Optional.of(separator)
+                            .filter(index -> index >= 0)
+                            .map(index -> flag.substring(0, index));
+            if (targetsBySource.put(source, parseTarget(flag.substring(separator + 1), flag))
+                    != null) {
                 throw new ImportException(
                         "--network is given twice %s."
                                 .formatted(
@@ -73,7 +77,8 @@ final class NetworkMapper {
                             .formatted(quoteList(unknownSources)),
                     networks.isEmpty()
                             ? "Omit --network, because the source has no NICs."
-                            : "Use one of the source's networks: %s.".formatted(quoteList(networks)));
+                            : "Use one of the source's networks: %s."
+                                    .formatted(quoteList(networks)));
         }
     }
 
@@ -86,7 +91,8 @@ final class NetworkMapper {
                 .or(() ->
                         Optional.of(new Target(network, Optional.empty()))
                                 .filter(_ -> hasBridge(network))
-                                .filter(_ -> SpecReader.BRIDGE_NAME_PATTERN.matcher(network).matches()));
+                                .filter(_ ->
+                                        SpecReader.BRIDGE_NAME_PATTERN.matcher(network).matches()));
     }
 
     boolean hasBridge(String bridge) {
@@ -115,7 +121,9 @@ final class NetworkMapper {
         return unmappedNetworks.stream()
                 .limit(8)
                 .map(network ->
-                        network.isEmpty() ? bridge : DescriptionValues.toDisplayText(network, 128) + "=" + bridge)
+                        network.isEmpty()
+                                ? bridge
+                                : DescriptionValues.toDisplayText(network, 128) + "=" + bridge)
                 .map(flag ->
                         flag.matches("[\\w.:=-]+") ? flag : "'" + flag.replace("'", "'\\''") + "'")
                 .map(flag -> "--network " + flag)

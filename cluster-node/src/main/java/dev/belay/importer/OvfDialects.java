@@ -44,17 +44,27 @@ final class OvfDialects {
         }
         var xenFirmware = xenOption(xenSetting(hardware, "HVM_boot_params"), "firmware");
         // oVirt's BiosType is 0 or 1 for BIOS, 2 for UEFI, and 3 for UEFI with Secure Boot.
-        var ovirtBiosType = DescriptionValues.requireOneOf(virtualSystem.text("BiosType"), "BiosType", "0", "1", "2", "3");
+        var ovirtBiosType =
+                DescriptionValues.requireOneOf(
+                        virtualSystem.text("BiosType"), "BiosType", "0", "1", "2", "3");
         if (!xenFirmware.isEmpty()) {
-            builder.xenFirmware(xenFirmware, xenOption(xenSetting(hardware, "platform"), "secureboot"));
+            builder.xenFirmware(
+                    xenFirmware, xenOption(xenSetting(hardware, "platform"), "secureboot"));
         } else if (!ovirtBiosType.isEmpty()) {
-            builder.firmware(ovirtBiosType.equals("2") || ovirtBiosType.equals("3"), ovirtBiosType.equals("3"));
-        } else {
-            var virtualBoxFirmware = virtualSystem.atPath("Machine", "Hardware", "Firmware").attribute("type");
             builder.firmware(
-                    VmxReader.isUefi(DescriptionValues.firstNonEmpty(vmwareSetting(hardware, "firmware"), virtualBoxFirmware)),
+                    ovirtBiosType.equals("2") || ovirtBiosType.equals("3"),
+                    ovirtBiosType.equals("3"));
+        } else {
+            var virtualBoxFirmware =
+                    virtualSystem.atPath("Machine", "Hardware", "Firmware").attribute("type");
+            builder.firmware(
+                    VmxReader.isUefi(
+                            DescriptionValues.firstNonEmpty(
+                                    vmwareSetting(hardware, "firmware"), virtualBoxFirmware)),
                     Stream.of("bootOptions.efiSecureBootEnabled", "uefi.secureBoot.enabled")
-                            .anyMatch(key -> DescriptionValues.parseFlag(vmwareSetting(hardware, key), key)));
+                            .anyMatch(key ->
+                                    DescriptionValues.parseFlag(
+                                            vmwareSetting(hardware, key), key)));
         }
     }
 

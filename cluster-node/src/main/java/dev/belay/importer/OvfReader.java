@@ -21,13 +21,15 @@ import java.util.regex.Pattern;
  * standard.
  */
 final class OvfReader {
-    private static final List<String> ITEM_ELEMENTS = List.of("Item", "StorageItem", "EthernetPortItem");
+    private static final List<String> ITEM_ELEMENTS =
+            List.of("Item", "StorageItem", "EthernetPortItem");
     private static final Pattern SPACE = Pattern.compile("\\s");
     private static final Pattern POWER_UNIT = Pattern.compile("bytes?\\*(2|10)\\^(\\d{1,2})");
     private static final Pattern RESOURCE_REFERENCE =
             Pattern.compile("(?:ovf:)?/{0,2}(disk|file)/(.{1,1024})");
 
-    private static final Pattern WINDOWS_OS_IDS = Pattern.compile("58|67|69|7[0-7]|103|105|11[1-6]");
+    private static final Pattern WINDOWS_OS_IDS =
+            Pattern.compile("58|67|69|7[0-7]|103|105|11[1-6]");
 
     private static final Pattern LINUX_OS_IDS = Pattern.compile("36|79|80|8[2-9]|9\\d|10[016-9]");
 
@@ -40,9 +42,10 @@ final class OvfReader {
 
     /**
      * A hardware item.
+     *
      * @param specific the element that applies to the default configuration
      * @param general the element that applies to all configurations; it supplies the fields that
-     * {@code specific} omits
+     *     {@code specific} omits
      */
     private record Item(ConfigNode specific, ConfigNode general) {
         String get(String field) {
@@ -50,18 +53,25 @@ final class OvfReader {
         }
 
         String vmwareSetting(String key) {
-            return firstNonEmpty(OvfDialects.vmwareSetting(specific, key), OvfDialects.vmwareSetting(general, key));
+            return firstNonEmpty(
+                    OvfDialects.vmwareSetting(specific, key),
+                    OvfDialects.vmwareSetting(general, key));
         }
 
         long positionOnController() {
             var xenDevice = OvfDialects.xenOption(get("Connection"), "device");
-            return DescriptionValues.parseNumber(firstNonEmpty(xenDevice, get("AddressOnParent"))).orElse(0L);
+            return DescriptionValues.parseNumber(firstNonEmpty(xenDevice, get("AddressOnParent")))
+                    .orElse(0L);
         }
     }
 
     private OvfReader(ConfigNode envelope) {
-        envelope.atPath("References").findAll("File").forEach(file -> files.put(file.attribute("id"), file));
-        envelope.atPath("DiskSection").findAll("Disk").forEach(disk -> disks.put(disk.attribute("diskId"), disk));
+        envelope.atPath("References")
+                .findAll("File")
+                .forEach(file -> files.put(file.attribute("id"), file));
+        envelope.atPath("DiskSection")
+                .findAll("Disk")
+                .forEach(disk -> disks.put(disk.attribute("diskId"), disk));
         var options = envelope.atPath("DeploymentOptionSection");
         defaultConfiguration =
                 options.findAll("Configuration").stream()
@@ -111,7 +121,10 @@ final class OvfReader {
         var suffix = DescriptionValues.truncate(section.attribute("instance"), 100);
         for (var property : section.findAll("Property")) {
             if (isInDefaultConfiguration(property)) {
-                var value = property.findAll("Value").stream().filter(this::isInDefaultConfiguration).findFirst();
+                var value =
+                        property.findAll("Value").stream()
+                                .filter(this::isInDefaultConfiguration)
+                                .findFirst();
                 properties.putIfAbsent(
                         (prefix.isEmpty() ? "" : prefix + ".")
                                 + property.attribute("key")
@@ -138,7 +151,8 @@ final class OvfReader {
         var virtualBoxMachine = virtualSystem.atPath("Machine");
         var virtualBoxHardware = virtualBoxMachine.atPath("Hardware");
         builder.name(vmName(virtualSystem));
-        builder.guestOs(detectGuestOs(virtualSystem.atPath("OperatingSystemSection"), virtualBoxMachine));
+        builder.guestOs(
+                detectGuestOs(virtualSystem.atPath("OperatingSystemSection"), virtualBoxMachine));
         OvfDialects.readFirmware(builder, virtualSystem);
         builder.uuid(
                 firstNonEmpty(
@@ -162,7 +176,8 @@ final class OvfReader {
                 virtualSystem.attribute("id"));
     }
 
-    private static Optional<GuestOs> detectGuestOs(ConfigNode section, ConfigNode virtualBoxMachine) {
+    private static Optional<GuestOs> detectGuestOs(
+            ConfigNode section, ConfigNode virtualBoxMachine) {
         var id = section.attribute("id");
         return GuestOsDetector.fromLabels(
                 section.attribute("osType"),
@@ -210,11 +225,17 @@ final class OvfReader {
         for (var item : items) {
             var subtype = toKeyword(item.get("ResourceSubType"));
             switch (item.get("ResourceType")) {
-                case "3" -> builder.cpus(DescriptionValues.parseAmount(quantity(item), 1, "CPU count"));
+                case "3" ->
+                        builder.cpus(DescriptionValues.parseAmount(quantity(item), 1, "CPU count"));
                 case "4" ->
-                        builder.memory(quantity(item), bytesPerUnit(firstNonEmpty(item.get("AllocationUnits"), "MB")));
+                        builder.memory(
+                                quantity(item),
+                                bytesPerUnit(firstNonEmpty(item.get("AllocationUnits"), "MB")));
                 case "10" -> {
-                    var mac = virtualBoxAdapters.hasNext() ? virtualBoxAdapters.next().attribute("MACAddress") : "";
+                    var mac =
+                            virtualBoxAdapters.hasNext()
+                                    ? virtualBoxAdapters.next().attribute("MACAddress")
+                                    : "";
                     var network = item.get("Connection");
                     var nic =
                             builder.addNic(
@@ -224,18 +245,26 @@ final class OvfReader {
                                     firstNonEmpty(item.get("MACAddress"), item.get("Address"), mac),
                                     OvfDialects.nicModel(subtype),
                                     "");
-                    builder.warnIf(!isVirtualBox && !network.isEmpty(), ImportWarnings.possibleVlan(network));
                     builder.warnIf(
-                            isFalse(firstNonEmpty(item.get("Linked"), item.get("AutomaticAllocation"))),
+                            !isVirtualBox && !network.isEmpty(),
+                            ImportWarnings.possibleVlan(network));
+                    builder.warnIf(
+                            isFalse(
+                                    firstNonEmpty(
+                                            item.get("Linked"), item.get("AutomaticAllocation"))),
                             ImportWarnings.disconnectedDevice(nic));
                 }
                 case "15", "16" ->
                         findIsoFile(item.get("HostResource"))
-                                .ifPresent(file -> builder.warn(ImportWarnings.attachedIso(file.attribute("href"))));
+                                .ifPresent(file ->
+                                        builder.warn(
+                                                ImportWarnings.attachedIso(
+                                                        file.attribute("href"))));
                 case "14" -> {} // Floppy drives are not imported.
                 default -> {
                     if (isDisk(item)) {
-                        drivesByController.computeIfAbsent(item.get("Parent"), _ -> new ArrayList<>())
+                        drivesByController
+                                .computeIfAbsent(item.get("Parent"), _ -> new ArrayList<>())
                                 .add(item);
                     } else if (subtype.equals("vmware.vtpm") || item.get("Type").equals("tpm")) {
                         builder.tpm(true);
@@ -244,7 +273,8 @@ final class OvfReader {
                     } else if (subtype.equals("vmware.nvdimm.device")) {
                         builder.warn("Persistent memory (NVDIMM) and its data are not imported.");
                     } else if (hostResource(item).contains("disk/")) {
-                        throw DescriptionValues.invalidValue("resource type for a disk", item.get("ResourceType"));
+                        throw DescriptionValues.invalidValue(
+                                "resource type for a disk", item.get("ResourceType"));
                     }
                 }
             }
@@ -270,10 +300,14 @@ final class OvfReader {
     }
 
     private void readDisks(
-            ForeignVmBuilder builder, ConfigNode virtualSystem, List<Item> items, Map<String, List<Item>> drivesByController) {
+            ForeignVmBuilder builder,
+            ConfigNode virtualSystem,
+            List<Item> items,
+            Map<String, List<Item>> drivesByController) {
         var controllers = new HashMap<String, String>();
         items.forEach(item ->
-                controllerName(item).ifPresent(name -> controllers.put(item.get("InstanceID"), name)));
+                controllerName(item)
+                        .ifPresent(name -> controllers.put(item.get("InstanceID"), name)));
         var bootOrder = new HashMap<String, Long>();
         for (var entry : virtualSystem.findAll("BootOrderSection")) {
             bootOrder.putIfAbsent(entry.attribute("instanceId"), (long) bootOrder.size());
@@ -294,7 +328,8 @@ final class OvfReader {
         var subtype = item.get("ResourceSubType");
         return switch (item.get("ResourceType")) {
             case "5" -> Optional.of(DiskControllerNames.IDE);
-            case "6" -> Optional.of(DiskControllerNames.normalize(subtype, DiskControllerNames.SCSI));
+            case "6" ->
+                    Optional.of(DiskControllerNames.normalize(subtype, DiskControllerNames.SCSI));
             case "20" -> Optional.of(DiskControllerNames.normalize(subtype, "unknown"));
             default -> Optional.empty();
         };
@@ -344,14 +379,17 @@ final class OvfReader {
                 files.get(disk == null ? reference.group(2) : disk.attribute("fileRef")));
     }
 
-    private void readDisk(ForeignVmBuilder builder, Item item, String controller, Optional<Long> bootOrder) {
+    private void readDisk(
+            ForeignVmBuilder builder, Item item, String controller, Optional<Long> bootOrder) {
         var resource = hostResource(item);
         if (resource.isEmpty() && !quantity(item).isEmpty()) {
             // An item without a resource describes a new, empty disk of this size.
             long size =
-                    DescriptionValues.parseAmount(quantity(item), bytesPerUnit(item.get("AllocationUnits")), "disk size");
+                    DescriptionValues.parseAmount(
+                            quantity(item), bytesPerUnit(item.get("AllocationUnits")), "disk size");
             var slot = "disk" + item.get("InstanceID");
-            builder.addDisk(slot, new ForeignVm.BlankDisk(), controller, Optional.of(size), bootOrder);
+            builder.addDisk(
+                    slot, new ForeignVm.BlankDisk(), controller, Optional.of(size), bootOrder);
             return;
         }
         var reference = RESOURCE_REFERENCE.matcher(resource);
@@ -363,18 +401,21 @@ final class OvfReader {
         var disk = isFile ? new ConfigNode("") : requireDeclared(disks, "disk", id);
         if (!disk.attribute("parentRef").isEmpty()) {
             throw new ImportException(
-                    "Disk %s holds only the changes to another disk.".formatted(DescriptionValues.quote(id)),
+                    "Disk %s holds only the changes to another disk."
+                            .formatted(DescriptionValues.quote(id)),
                     "Export the VM again with full disks.");
         }
         var fileId = isFile ? id : disk.attribute("fileRef");
         var location =
                 fileId.isEmpty()
                         ? new ForeignVm.BlankDisk()
-                        : diskLocation(requireDeclared(files, "file", fileId), disk.attribute("format"));
+                        : diskLocation(
+                                requireDeclared(files, "file", fileId), disk.attribute("format"));
         var capacity = resolveProperty(disk.attribute("capacity"));
         long unit = bytesPerUnit(disk.attribute("capacityAllocationUnits"));
         // An image file records its own size, so only an empty disk requires a declared capacity.
-        boolean hasSize = fileId.isEmpty() || DescriptionValues.parseNumber(capacity).orElse(0L) > 0;
+        boolean hasSize =
+                fileId.isEmpty() || DescriptionValues.parseNumber(capacity).orElse(0L) > 0;
         var size =
                 hasSize
                         ? Optional.of(DescriptionValues.parseAmount(capacity, unit, "disk size"))
@@ -387,7 +428,9 @@ final class OvfReader {
                         DiskControllerNames.normalize(bus, firstNonEmpty(bus, controller)),
                         size,
                         OvfDialects.isBootDisk(disk) ? Optional.of(-1L) : bootOrder);
-        builder.warnIf(isFalse(item.get("IsPlugged")), ImportWarnings.disconnectedDevice("Disk " + diskId));
+        builder.warnIf(
+                isFalse(item.get("IsPlugged")),
+                ImportWarnings.disconnectedDevice("Disk " + diskId));
         if (toKeyword(item.vmwareSetting("virtualDiskFormat")).equals("native_4k")) {
             ForeignVmBuilder.checkSectorSize("Disk " + diskId, "4096");
         }
@@ -396,7 +439,8 @@ final class OvfReader {
                 ImportWarnings.sharedDisk(diskId));
     }
 
-    private static ConfigNode requireDeclared(Map<String, ConfigNode> declarations, String kind, String id) {
+    private static ConfigNode requireDeclared(
+            Map<String, ConfigNode> declarations, String kind, String id) {
         var node = declarations.get(id);
         if (node == null) {
             throw new ImportException(

@@ -44,7 +44,8 @@ final class ProxmoxReader {
     private ProxmoxReader() {}
 
     static boolean matches(String text) {
-        return linesBeforeFirstSection(text).anyMatch(line -> TYPICAL_SETTING.matcher(line).lookingAt());
+        return linesBeforeFirstSection(text)
+                .anyMatch(line -> TYPICAL_SETTING.matcher(line).lookingAt());
     }
 
     private static Stream<String> linesBeforeFirstSection(String text) {
@@ -106,21 +107,34 @@ final class ProxmoxReader {
             throw ForeignVmBuilder.unsupportedArchitectureError(get("arch"));
         }
         builder.name(get("name"));
-        long sockets = DescriptionValues.parseAmount(firstNonEmpty(get("sockets"), "1"), 1, "socket count");
-        long cpus = DescriptionValues.parseAmount(firstNonEmpty(get("cores"), "1"), sockets, "CPU count");
-        builder.cpus(get("vcpus").isEmpty() ? cpus : DescriptionValues.parseAmount(get("vcpus"), 1, "CPU count"));
-        builder.memory(firstNonEmpty(options("memory").mainValue("current"), "512"), DescriptionValues.MIB);
+        long sockets =
+                DescriptionValues.parseAmount(
+                        firstNonEmpty(get("sockets"), "1"), 1, "socket count");
+        long cpus =
+                DescriptionValues.parseAmount(
+                        firstNonEmpty(get("cores"), "1"), sockets, "CPU count");
+        builder.cpus(
+                get("vcpus").isEmpty()
+                        ? cpus
+                        : DescriptionValues.parseAmount(get("vcpus"), 1, "CPU count"));
+        builder.memory(
+                firstNonEmpty(options("memory").mainValue("current"), "512"),
+                DescriptionValues.MIB);
         builder.guestOs(detectGuestOs(get("ostype")));
         builder.firmware(
-                DescriptionValues.requireOneOf(get("bios"), "bios", "seabios", "ovmf").equals("ovmf"),
-                DescriptionValues.parseFlag(options("efidisk0").get("pre-enrolled-keys"), "pre-enrolled-keys"));
+                DescriptionValues.requireOneOf(get("bios"), "bios", "seabios", "ovmf")
+                        .equals("ovmf"),
+                DescriptionValues.parseFlag(
+                        options("efidisk0").get("pre-enrolled-keys"), "pre-enrolled-keys"));
         SECTOR_SIZE
                 .matcher(get("args"))
                 .results()
-                .forEach(matcher -> ForeignVmBuilder.checkSectorSize("A disk in args", matcher.group(1)));
+                .forEach(matcher ->
+                        ForeignVmBuilder.checkSectorSize("A disk in args", matcher.group(1)));
         builder.tpm(settings.containsKey("tpmstate0"));
         builder.uuid(options("smbios1").get("uuid"));
-        builder.guestAgent(DescriptionValues.parseFlag(options("agent").mainValue("enabled"), "agent"));
+        builder.guestAgent(
+                DescriptionValues.parseFlag(options("agent").mainValue("enabled"), "agent"));
         var order = firstNonEmpty(options("boot").get("order"), get("bootdisk"));
         var bootOrder = List.of(DescriptionValues.truncate(order, 1000).split(";", -1));
         builder.checkBootOrder(bootOrder, settings::containsKey);
@@ -134,7 +148,8 @@ final class ProxmoxReader {
                 .forEach(key -> readDevice(key.group(), key.group(1), bootOrder));
         builder.warnIf(settings.containsKey("parent"), ImportWarnings.SNAPSHOTS);
         builder.warnIf(settings.containsKey("vmstate"), ImportWarnings.SAVED_MEMORY);
-        builder.warnIf(settings.containsKey("args"), "The QEMU arguments in args are not imported.");
+        builder.warnIf(
+                settings.containsKey("args"), "The QEMU arguments in args are not imported.");
         builder.warnIf(
                 settings.keySet().stream().anyMatch(key -> key.startsWith("unused")),
                 "Unused (detached) disks are not imported.");
@@ -157,8 +172,13 @@ final class ProxmoxReader {
         switch (kind) {
             case "net" -> readNic(options);
             case "hostpci" -> builder.warn(ImportWarnings.passthrough("PCI", hostDevice));
-            case "usb" -> builder.warnIf(!hostDevice.equals("spice"), ImportWarnings.passthrough("USB", hostDevice));
-            case "serial" -> builder.warnIf(!hostDevice.equals("socket"), ImportWarnings.serialPort(hostDevice));
+            case "usb" ->
+                    builder.warnIf(
+                            !hostDevice.equals("spice"),
+                            ImportWarnings.passthrough("USB", hostDevice));
+            case "serial" ->
+                    builder.warnIf(
+                            !hostDevice.equals("socket"), ImportWarnings.serialPort(hostDevice));
             case "virtiofs" -> builder.warn(ImportWarnings.SHARED_DIRECTORY);
             default -> readDrive(key, kind, options, bootOrder.indexOf(key));
         }
@@ -172,7 +192,9 @@ final class ProxmoxReader {
             return;
         }
         boolean hasNoImage = volume.equals("none") || volume.equals("cdrom");
-        if (hasNoImage || DescriptionValues.requireOneOf(options.get("media"), "media", "disk", "cdrom").equals("cdrom")) {
+        if (hasNoImage
+                || DescriptionValues.requireOneOf(options.get("media"), "media", "disk", "cdrom")
+                        .equals("cdrom")) {
             builder.warnIf(!hasNoImage, ImportWarnings.attachedIso(volume));
             return;
         }
@@ -194,7 +216,11 @@ final class ProxmoxReader {
     private static Optional<String> diskFormat(String path, Options options) {
         var impliedFormat = path.startsWith("/dev/") ? "raw" : DescriptionValues.extension(path);
         String[] supportedFormats = {"raw", "qcow2", "qcow", "qed", "vmdk"};
-        return Optional.of(firstNonEmpty(DescriptionValues.requireOneOf(options.get("format"), "format", supportedFormats), impliedFormat))
+        return Optional.of(
+                        firstNonEmpty(
+                                DescriptionValues.requireOneOf(
+                                        options.get("format"), "format", supportedFormats),
+                                impliedFormat))
                 .filter(List.of(supportedFormats)::contains);
     }
 

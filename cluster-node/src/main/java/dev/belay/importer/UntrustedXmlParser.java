@@ -21,7 +21,8 @@ import org.xml.sax.helpers.DefaultHandler;
  * namespaces inconsistently.
  */
 final class UntrustedXmlParser {
-    private static final String DISALLOW_DOCTYPE_FEATURE = "http://apache.org/xml/features/disallow-doctype-decl";
+    private static final String DISALLOW_DOCTYPE_FEATURE =
+            "http://apache.org/xml/features/disallow-doctype-decl";
 
     private UntrustedXmlParser() {}
 
@@ -44,7 +45,10 @@ final class UntrustedXmlParser {
                             : "";
             throw new ImportException(
                     "The XML is truncated or malformed%s (%s)."
-                            .formatted(line, DescriptionValues.toDisplayText(reason, 120).replaceFirst("\\.$", "")),
+                            .formatted(
+                                    line,
+                                    DescriptionValues.toDisplayText(reason, 120)
+                                            .replaceFirst("\\.$", "")),
                     DescriptionValues.REMEDY_EXPORT_AGAIN);
         }
         return treeBuilder.document.children().getFirst();
@@ -79,10 +83,12 @@ final class UntrustedXmlParser {
         private int nodeCount;
 
         @Override
-        public void startElement(String uri, String localName, String name, Attributes saxAttributes) {
+        public void startElement(
+                String uri, String localName, String name, Attributes saxAttributes) {
             if (openElements.size() >= ConfigNode.MAX_DEPTH) {
                 throw new ImportException(
-                        "The XML is nested more than %d levels deep.".formatted(ConfigNode.MAX_DEPTH),
+                        "The XML is nested more than %d levels deep."
+                                .formatted(ConfigNode.MAX_DEPTH),
                         DescriptionValues.REMEDY_FIX_DESCRIPTION);
             }
             nodeCount += 1 + saxAttributes.getLength();
@@ -105,7 +111,9 @@ final class UntrustedXmlParser {
             var attributes = new HashMap<String, String>();
             for (int i = 0; i < saxAttributes.getLength(); i++) {
                 if (!saxAttributes.getQName(i).startsWith("xmlns")) {
-                    var value = DescriptionValues.truncate(saxAttributes.getValue(i).strip(), ConfigNode.MAX_VALUE_LENGTH);
+                    var value =
+                            DescriptionValues.truncate(
+                                    saxAttributes.getValue(i).strip(), ConfigNode.MAX_VALUE_LENGTH);
                     attributes.putIfAbsent(stripPrefix(saxAttributes.getQName(i)), value);
                 }
             }

@@ -22,6 +22,7 @@ public final class VmDescriptionParser {
 
     /**
      * Returns the described VMs. The list is never empty.
+     *
      * @throws ImportException if the content is not a VM description or cannot be imported
      */
     public static List<ForeignVm> read(byte[] content) {
@@ -54,7 +55,8 @@ public final class VmDescriptionParser {
                 return List.of(ProxmoxReader.read(text));
             }
         }
-        throw unknownFormat(text.isBlank() ? "The file is empty." : "The file is not a VM description.");
+        throw unknownFormat(
+                text.isBlank() ? "The file is empty." : "The file is not a VM description.");
     }
 
     private static List<ForeignVm> readXml(ConfigNode root) {

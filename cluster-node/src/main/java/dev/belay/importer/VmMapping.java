@@ -14,14 +14,18 @@ import java.util.stream.IntStream;
 
 /**
  * The result of translating another hypervisor's VM into a Belay specification.
+ *
  * @param spec the specification; it has no image paths yet, and no disks for UEFI variables or TPM
- * state. A disk of unknown size has size 0.
+ *     state. A disk of unknown size has size 0.
  * @param sourceDisks the source of each disk in {@code spec}, in the same order
  * @param summary short lines that compare the original hardware with the new hardware
  * @param warnings messages about possible problems and about settings that are not imported
  */
 public record VmMapping(
-        VmSpec spec, List<ForeignVm.Disk> sourceDisks, List<String> summary, List<String> warnings) {
+        VmSpec spec,
+        List<ForeignVm.Disk> sourceDisks,
+        List<String> summary,
+        List<String> warnings) {
     private static final int MAX_NAME_LENGTH = 40;
 
     public VmMapping {
@@ -36,9 +40,10 @@ public record VmMapping(
 
     /**
      * Maps VMs that are imported together. The results are in the same order as the VMs.
+     *
      * @param bridges the bridges that exist on the server
      * @throws ImportException if a VM exceeds a limit, or if command-line flags are wrong or
-     * missing
+     *     missing
      */
     public static List<VmMapping> ofAll(
             List<ForeignVm> vms, ImportOptions options, Set<String> bridges) {
@@ -52,7 +57,8 @@ public record VmMapping(
                         .distinct()
                         .toList();
         networkMapper.rejectUnknownSources(usedNetworks);
-        var names = IntStream.range(0, vms.size()).mapToObj(i -> chooseName(vms, i, options)).toList();
+        var names =
+                IntStream.range(0, vms.size()).mapToObj(i -> chooseName(vms, i, options)).toList();
         var problems = new ArrayList<String>();
         var missingFlags = new ArrayList<String>();
         if (names.stream().anyMatch(Optional::isEmpty)) {
@@ -63,13 +69,17 @@ public record VmMapping(
             problems.add("The description does not say whether the guest runs Linux or Windows.");
             missingFlags.add("--system linux|windows");
         }
-        var unmappedNetworks = usedNetworks.stream().filter(network -> networkMapper.targetFor(network).isEmpty()).toList();
+        var unmappedNetworks =
+                usedNetworks.stream()
+                        .filter(network -> networkMapper.targetFor(network).isEmpty())
+                        .toList();
         if (!unmappedNetworks.isEmpty()) {
             problems.add(networkMapper.describeUnmapped(unmappedNetworks));
             missingFlags.add(networkMapper.suggestFlags(unmappedNetworks));
         }
         if (!problems.isEmpty()) {
-            throw new ImportException(String.join(" ", problems), "Add: " + String.join(" ", missingFlags));
+            throw new ImportException(
+                    String.join(" ", problems), "Add: " + String.join(" ", missingFlags));
         }
         var mappings = new ArrayList<VmMapping>();
         var usedNames = new HashSet<VmName>();
@@ -93,7 +103,9 @@ public record VmMapping(
                             .mapToObj(j -> names.get(j).orElseThrow())
                             .toList();
             var dependencies =
-                    earlierVms.subList(Math.max(0, earlierVms.size() - LabelReader.MAX_ENTRIES), earlierVms.size());
+                    earlierVms.subList(
+                            Math.max(0, earlierVms.size() - LabelReader.MAX_ENTRIES),
+                            earlierVms.size());
             mappings.add(
                     new VmMapping(
                             mapping.spec().withAfter(dependencies),
@@ -104,13 +116,17 @@ public record VmMapping(
         return List.copyOf(mappings);
     }
 
-    private static Optional<VmName> chooseName(List<ForeignVm> vms, int index, ImportOptions options) {
+    private static Optional<VmName> chooseName(
+            List<ForeignVm> vms, int index, ImportOptions options) {
         var sourceName = slugify(vms.get(index).name().orElse(""));
         if (options.name().isEmpty()) {
             return toVmName(sourceName);
         }
         var requestedName = options.name().get();
-        var name = requestedName.matches("[a-z][a-z0-9-]{0,39}") ? requestedName : slugify(requestedName);
+        var name =
+                requestedName.matches("[a-z][a-z0-9-]{0,39}")
+                        ? requestedName
+                        : slugify(requestedName);
         if (name.isEmpty()) {
             throw new ImportException(
                     "--name %s is invalid.".formatted(DescriptionValues.quote(requestedName)),
@@ -119,7 +135,11 @@ public record VmMapping(
         return toVmName(
                 vms.size() == 1
                         ? name
-                        : slugify(name + "-" + DescriptionValues.firstNonEmpty(sourceName, String.valueOf(index + 1))));
+                        : slugify(
+                                name
+                                        + "-"
+                                        + DescriptionValues.firstNonEmpty(
+                                                sourceName, String.valueOf(index + 1))));
     }
 
     /** Returns the valid VM name that is closest to the given text. */
@@ -129,7 +149,9 @@ public record VmMapping(
 
     /** Converts text to lowercase ASCII words that are joined by hyphens. */
     private static String slugify(String text) {
-        return Normalizer.normalize(DescriptionValues.truncate(text, 200).replace("ß", "ss"), Normalizer.Form.NFD)
+        return Normalizer.normalize(
+                        DescriptionValues.truncate(text, 200).replace("ß", "ss"),
+                        Normalizer.Form.NFD)
                 .replaceAll("\\p{M}", "")
                 .toLowerCase(Locale.ROOT)
                 .replaceAll("[^a-z0-9]+", "-")

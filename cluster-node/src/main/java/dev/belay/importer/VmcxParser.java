@@ -76,7 +76,8 @@ final class VmcxParser {
     private void checkVersion() {
         var firstHeader = slice(file, 0, 14);
         var secondHeader = slice(file, SECOND_HEADER_OFFSET, 14);
-        boolean secondIsNewer = secondHeader.getInt(0) == SIGNATURE && u16(secondHeader, 8) > u16(firstHeader, 8);
+        boolean secondIsNewer =
+                secondHeader.getInt(0) == SIGNATURE && u16(secondHeader, 8) > u16(firstHeader, 8);
         int version = (secondIsNewer ? secondHeader : firstHeader).getInt(10);
         if (version != VERSION) {
             throw new ImportException(
@@ -118,7 +119,8 @@ final class VmcxParser {
         tables.merge(
                 u16(header, 2),
                 new Table(u16(header, 4), bytes),
-                (existing, candidate) -> candidate.sequence() > existing.sequence() ? candidate : existing);
+                (existing, candidate) ->
+                        candidate.sequence() > existing.sequence() ? candidate : existing);
     }
 
     private void readKeys(int tableNumber, ByteBuffer table) {
@@ -137,7 +139,9 @@ final class VmcxParser {
     private Key parseKey(ByteBuffer entry) {
         var header = slice(entry, 0, KEY_HEADER_BYTES);
         int nameLength = Byte.toUnsignedInt(header.get(20));
-        var node = new ConfigNode(decode(slice(entry, KEY_HEADER_BYTES, Math.max(0, nameLength - 1)), UTF_8));
+        var node =
+                new ConfigNode(
+                        decode(slice(entry, KEY_HEADER_BYTES, Math.max(0, nameLength - 1)), UTF_8));
         int valueOffset = KEY_HEADER_BYTES + nameLength;
         var value = slice(entry, valueOffset, entry.limit() - valueOffset);
         boolean storedOutsideTable = (header.get(1) & 1) != 0;
@@ -156,7 +160,9 @@ final class VmcxParser {
     private String readString(ByteBuffer value, boolean storedOutsideTable) {
         long length = u32(slice(value, 0, 4), 0);
         return decode(
-                storedOutsideTable ? readRegion(slice(value, 4, 8).getLong(0), length) : slice(value, 4, length),
+                storedOutsideTable
+                        ? readRegion(slice(value, 4, 8).getLong(0), length)
+                        : slice(value, 4, length),
                 UTF_16LE);
     }
 
@@ -216,6 +222,7 @@ final class VmcxParser {
 
     private static ImportException damagedFileError(String reason) {
         return new ImportException(
-                "The .vmcx file is truncated or damaged: %s.".formatted(reason), DescriptionValues.REMEDY_EXPORT_AGAIN);
+                "The .vmcx file is truncated or damaged: %s.".formatted(reason),
+                DescriptionValues.REMEDY_EXPORT_AGAIN);
     }
 }

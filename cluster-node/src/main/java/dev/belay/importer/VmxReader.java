@@ -103,7 +103,8 @@ final class VmxReader {
 
     /** Returns whether a VMware or VirtualBox firmware type means UEFI. */
     static boolean isUefi(String type) {
-        return DescriptionValues.requireOneOf(toKeyword(type), "firmware", "bios", "efi", "efi32", "efi64", "efidual")
+        return DescriptionValues.requireOneOf(
+                        toKeyword(type), "firmware", "bios", "efi", "efi32", "efi64", "efidual")
                 .startsWith("efi");
     }
 
@@ -120,7 +121,8 @@ final class VmxReader {
             throw ForeignVmBuilder.unsupportedArchitectureError(get("guestos"));
         }
         builder.name(get("displayname"));
-        builder.cpus(DescriptionValues.parseAmount(firstNonEmpty(get("numvcpus"), "1"), 1, "CPU count"));
+        builder.cpus(
+                DescriptionValues.parseAmount(firstNonEmpty(get("numvcpus"), "1"), 1, "CPU count"));
         builder.memory(get("memsize"), DescriptionValues.MIB);
         builder.guestOs(GuestOsDetector.fromLabels(get("guestos")));
         builder.firmware(isUefi(get("firmware")), isEnabled("uefi.secureboot.enabled"));
@@ -130,7 +132,8 @@ final class VmxReader {
         builder.checkBootOrder(bootOrder, slot -> isTrue(get(slot + ".present")));
         presentDevices(DRIVE).stream()
                 .sorted(
-                        Comparator.<Matcher>comparingInt(key -> BUSES_IN_BOOT_ORDER.indexOf(key.group(2)))
+                        Comparator.<Matcher>comparingInt(
+                                        key -> BUSES_IN_BOOT_ORDER.indexOf(key.group(2)))
                                 .thenComparingInt(key -> Integer.parseInt(key.group(3)))
                                 .thenComparingInt(key -> Integer.parseInt(key.group(4))))
                 .forEach(key -> readDrive(key.group(1), key.group(2), key.group(3), bootOrder));
@@ -152,7 +155,8 @@ final class VmxReader {
                 .toList();
     }
 
-    private void readDrive(String slot, String bus, String controllerIndex, List<String> bootOrder) {
+    private void readDrive(
+            String slot, String bus, String controllerIndex, List<String> bootOrder) {
         var controller = bus + controllerIndex;
         if (!get(controller + ".present").isEmpty() && !isEnabled(controller + ".present")) {
             return;
@@ -160,7 +164,9 @@ final class VmxReader {
         var type = toKeyword(get(slot + ".devicetype"));
         var file = get(slot + ".filename");
         if (type.contains("cdrom")) {
-            builder.warnIf(DescriptionValues.extension(file).equals("iso"), ImportWarnings.attachedIso(file));
+            builder.warnIf(
+                    DescriptionValues.extension(file).equals("iso"),
+                    ImportWarnings.attachedIso(file));
             return;
         }
         if (type.contains("passthru")) {
@@ -175,7 +181,9 @@ final class VmxReader {
                 DiskControllerNames.normalize(model, DiskControllerNames.SCSI),
                 Optional.empty(),
                 Optional.of((long) bootOrder.indexOf(slot)).filter(rank -> rank >= 0));
-        builder.warnIf(DELTA_DISK.matcher(toKeyword(DescriptionValues.fileName(file))).find(), ImportWarnings.SNAPSHOTS);
+        builder.warnIf(
+                DELTA_DISK.matcher(toKeyword(DescriptionValues.fileName(file))).find(),
+                ImportWarnings.SNAPSHOTS);
         builder.warnIf(
                 toKeyword(get(slot + ".sharing")).equals("multi-writer")
                         || List.of("virtual", "physical")
@@ -199,17 +207,21 @@ final class VmxReader {
     private void readNic(String name) {
         var portGroup = firstNonEmpty(get(name + ".networkname"), get(name + ".dvs.portgroupid"));
         var type = firstNonEmpty(get(name + ".connectiontype"), "bridged");
-        var hostNetwork = toKeyword(type).equals("custom") ? firstNonEmpty(get(name + ".vnet"), type) : type;
+        var hostNetwork =
+                toKeyword(type).equals("custom") ? firstNonEmpty(get(name + ".vnet"), type) : type;
         var staticMac = get(name + ".address");
         var generatedMac = get(name + ".generatedaddress");
         boolean isStatic = toKeyword(get(name + ".addresstype")).equals("static");
         var nic =
                 builder.addNic(
                         firstNonEmpty(portGroup, hostNetwork),
-                        isStatic ? firstNonEmpty(staticMac, generatedMac) : firstNonEmpty(generatedMac, staticMac),
+                        isStatic
+                                ? firstNonEmpty(staticMac, generatedMac)
+                                : firstNonEmpty(generatedMac, staticMac),
                         firstNonEmpty(get(name + ".virtualdev"), "vlance"),
                         "");
         builder.warnIf(!portGroup.isEmpty(), ImportWarnings.possibleVlan(portGroup));
-        builder.warnIf(isFalse(get(name + ".startconnected")), ImportWarnings.disconnectedDevice(nic));
+        builder.warnIf(
+                isFalse(get(name + ".startconnected")), ImportWarnings.disconnectedDevice(nic));
     }
 }

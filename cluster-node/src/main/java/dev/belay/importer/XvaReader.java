@@ -66,11 +66,15 @@ final class XvaReader {
         var typedValue = value.children().getFirst();
         switch (typedValue.name()) {
             case "struct" ->
-                    typedValue.findAll("member")
+                    typedValue
+                            .findAll("member")
                             .forEach(member ->
                                     node.add(decode(member.text("name"), member.atPath("value"))));
             case "array" ->
-                    typedValue.atPath("data").findAll("value").forEach(item -> node.add(decode("", item)));
+                    typedValue
+                            .atPath("data")
+                            .findAll("value")
+                            .forEach(item -> node.add(decode("", item)));
             default -> node.setText(typedValue.text());
         }
         return node;
@@ -97,8 +101,9 @@ final class XvaReader {
                 .map(reference -> require(type, reference.text()))
                 .distinct()
                 .sorted(
-                        Comparator.comparingLong(
-                                device -> DescriptionValues.parseNumber(device.text(sortField)).orElse(Long.MAX_VALUE)))
+                        Comparator.comparingLong(device ->
+                                DescriptionValues.parseNumber(device.text(sortField))
+                                        .orElse(Long.MAX_VALUE)))
                 .toList();
     }
 
@@ -123,20 +128,29 @@ final class XvaReader {
         builder.tpm(
                 !fields.atPath("VTPMs").children().isEmpty()
                         || DescriptionValues.parseFlag(fields.text("platform", "vtpm"), "vtpm"));
-        resolveSorted(fields.atPath("VBDs"), "VBD", "userdevice").forEach(vbd -> readDrive(builder, vbd));
+        resolveSorted(fields.atPath("VBDs"), "VBD", "userdevice")
+                .forEach(vbd -> readDrive(builder, vbd));
         for (var vif : resolveSorted(fields.atPath("VIFs"), "VIF", "device")) {
             var network =
-                    find("network", vif.text("network")).map(networkRecord -> networkRecord.text("name_label")).orElse("");
+                    find("network", vif.text("network"))
+                            .map(networkRecord -> networkRecord.text("name_label"))
+                            .orElse("");
             builder.addNic(network, vif.text("MAC"), "netfront", "");
             // Xen configures the VLAN on the host's interface, which is not part of the export.
             builder.warnIf(!network.isEmpty(), ImportWarnings.possibleVlan(network));
         }
         builder.warnIf(hasSnapshots, ImportWarnings.SNAPSHOTS);
-        builder.warnIf(toKeyword(fields.text("power_state")).equals("suspended"), ImportWarnings.SAVED_MEMORY);
+        builder.warnIf(
+                toKeyword(fields.text("power_state")).equals("suspended"),
+                ImportWarnings.SAVED_MEMORY);
         var pci = fields.text("other_config", "pci");
         builder.warnIf(!pci.isEmpty(), ImportWarnings.passthrough("PCI", pci));
-        builder.warnIf(!fields.atPath("VGPUs").children().isEmpty(), ImportWarnings.passthrough("GPU", ""));
-        builder.warnIf(!fields.atPath("VUSBs").children().isEmpty(), ImportWarnings.passthrough("USB", ""));
+        builder.warnIf(
+                !fields.atPath("VGPUs").children().isEmpty(),
+                ImportWarnings.passthrough("GPU", ""));
+        builder.warnIf(
+                !fields.atPath("VUSBs").children().isEmpty(),
+                ImportWarnings.passthrough("USB", ""));
         return builder.build();
     }
 
@@ -168,9 +182,12 @@ final class XvaReader {
         if (isTrue(vbd.text("empty"))) {
             return;
         }
-        if (!DescriptionValues.requireOneOf(toKeyword(vbd.text("type")), "a drive's type", "disk", "cd", "floppy")
+        if (!DescriptionValues.requireOneOf(
+                        toKeyword(vbd.text("type")), "a drive's type", "disk", "cd", "floppy")
                 .equals("disk")) {
-            find("VDI", id).ifPresent(vdi -> builder.warn(ImportWarnings.attachedIso(vdi.text("name_label"))));
+            find("VDI", id)
+                    .ifPresent(vdi ->
+                            builder.warn(ImportWarnings.attachedIso(vdi.text("name_label"))));
             return;
         }
         var vdi = require("VDI", id);
@@ -192,7 +209,9 @@ final class XvaReader {
                         slot,
                         new ForeignVm.XvaChunks(id),
                         DiskControllerNames.XEN,
-                        Optional.of(DescriptionValues.parseAmount(vdi.text("virtual_size"), 1, "disk size")),
+                        Optional.of(
+                                DescriptionValues.parseAmount(
+                                        vdi.text("virtual_size"), 1, "disk size")),
                         DescriptionValues.parseFlag(vbd.text("bootable"), "bootable")
                                 ? Optional.of(0L)
                                 : Optional.empty());

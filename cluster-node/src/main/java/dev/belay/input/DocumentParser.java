@@ -75,17 +75,21 @@ public final class DocumentParser {
         return FieldReader.toDisplayText(line, 200)
                 + (location == null
                         ? ""
-                        : " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr()));
+                        : " (line %d, column %d)"
+                                .formatted(location.getLineNr(), location.getColumnNr()));
     }
 
     /**
      * Parses text that must contain exactly one object.
+     *
      * @param expectedFields a description of the expected fields, for error messages
      */
-    public static JsonNode readObject(String text, Syntax syntax, String expectedFields) throws UnreadableInputException {
+    public static JsonNode readObject(String text, Syntax syntax, String expectedFields)
+            throws UnreadableInputException {
         var documents = read(text, syntax);
         if (documents.size() != 1) {
-            throw new UnreadableInputException("found %d documents instead of one".formatted(documents.size()));
+            throw new UnreadableInputException(
+                    "found %d documents instead of one".formatted(documents.size()));
         }
         return requireObject(documents.getFirst(), expectedFields);
     }
@@ -94,10 +98,12 @@ public final class DocumentParser {
      * Returns the node. Throws if the node is not an object, or if it looks like another product's
      * configuration file.
      */
-    public static JsonNode requireObject(JsonNode node, String expectedFields) throws UnreadableInputException {
+    public static JsonNode requireObject(JsonNode node, String expectedFields)
+            throws UnreadableInputException {
         if (!node.isObject()) {
             throw new UnreadableInputException(
-                    "found %s instead of an object with %s".formatted(describeValue(node), expectedFields));
+                    "found %s instead of an object with %s"
+                            .formatted(describeValue(node), expectedFields));
         }
         var foreignFormatError = ForeignFormatDetector.diagnose(node);
         if (foreignFormatError.isPresent()) {

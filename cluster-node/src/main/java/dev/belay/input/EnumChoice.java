@@ -1,14 +1,14 @@
 package dev.belay.input;
 
 import dev.belay.decision.access.Role;
-import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Ipv6;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.OnPowerOff;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -19,15 +19,19 @@ import java.util.stream.Collectors;
  * underscores.
  */
 public record EnumChoice<E extends Enum<E>>(List<E> options) {
-    public static final EnumChoice<ProtectionLevel> LEVEL = new EnumChoice<>(List.of(ProtectionLevel.values()));
+    public static final EnumChoice<ProtectionLevel> LEVEL =
+            new EnumChoice<>(List.of(ProtectionLevel.values()));
     public static final EnumChoice<OnPowerOff> ON_POWER_OFF =
             new EnumChoice<>(List.of(OnPowerOff.values()));
     public static final EnumChoice<Role> ROLE = new EnumChoice<>(List.of(Role.values()));
-    public static final EnumChoice<DiskKind> DISK_KIND = new EnumChoice<>(List.of(DiskKind.values()));
+    public static final EnumChoice<DiskKind> DISK_KIND =
+            new EnumChoice<>(List.of(DiskKind.values()));
     public static final EnumChoice<DiskBus> DISK_BUS = new EnumChoice<>(List.of(DiskBus.values()));
-    public static final EnumChoice<NicModel> NIC_MODEL = new EnumChoice<>(List.of(NicModel.values()));
+    public static final EnumChoice<NicModel> NIC_MODEL =
+            new EnumChoice<>(List.of(NicModel.values()));
     public static final EnumChoice<GuestOs> GUEST_OS = new EnumChoice<>(List.of(GuestOs.values()));
-    public static final EnumChoice<Firmware> FIRMWARE = new EnumChoice<>(List.of(Firmware.values()));
+    public static final EnumChoice<Firmware> FIRMWARE =
+            new EnumChoice<>(List.of(Firmware.values()));
     public static final EnumChoice<Ipv6> IPV6 = new EnumChoice<>(List.of(Ipv6.values()));
 
     public Optional<E> parse(String text) {
@@ -41,7 +45,9 @@ public record EnumChoice<E extends Enum<E>>(List<E> options) {
     }
 
     public String describeOptions() {
-        return options.stream().map(EnumChoice::displayName).collect(Collectors.joining(", ", "one of ", ""));
+        return options.stream()
+                .map(EnumChoice::displayName)
+                .collect(Collectors.joining(", ", "one of ", ""));
     }
 
     private static String displayName(Enum<?> value) {

@@ -105,6 +105,7 @@ final class FieldAliases {
 
     /**
      * Returns the Belay field for an alias, or for a name that differs only in case or punctuation.
+     *
      * @param object the object that contains the unknown field
      */
     static Optional<String> findIntendedField(
@@ -123,7 +124,8 @@ final class FieldAliases {
     static Optional<String> advice(String alias, Set<String> knownFields) {
         return knownFields.stream()
                 .flatMap(field ->
-                        Stream.ofNullable(ADVICE.getOrDefault(field, Map.of()).get(normalize(alias))))
+                        Stream.ofNullable(
+                                ADVICE.getOrDefault(field, Map.of()).get(normalize(alias))))
                 .findFirst()
                 .map("unknown field; "::concat);
     }
@@ -133,7 +135,10 @@ final class FieldAliases {
      * {@code image}.
      */
     private static boolean isCreatedByBelay(JsonNode disk) {
-        return EnumChoice.DISK_KIND.parse(disk.path("kind").asText()).filter(DiskKind::isCreatedByBelay).isPresent();
+        return EnumChoice.DISK_KIND
+                .parse(disk.path("kind").asText())
+                .filter(DiskKind::isCreatedByBelay)
+                .isPresent();
     }
 
     /** Suggests how to write the field in Belay, including the given value if it is a scalar. */
@@ -165,10 +170,14 @@ final class FieldAliases {
 
     /**
      * Suggests a correction when the user wrote a string instead of a list or object.
+     *
      * @return a suffix for the error message; an empty string if there is no suggestion
      */
     static String wrongTypeHint(String path, String field, JsonNode value) {
-        var typo = value.isTextual() ? YamlTypos.diagnoseToken(value.asText()) : Optional.<String>empty();
+        var typo =
+                value.isTextual()
+                        ? YamlTypos.diagnoseToken(value.asText())
+                        : Optional.<String>empty();
         if (!value.isTextual() || !path.isEmpty() || typo.isPresent()) {
             return typo.map("; "::concat).orElse("");
         }
@@ -186,7 +195,10 @@ final class FieldAliases {
     private static Optional<String> suggestDisks(String text) {
         return Amounts.parseMebibytes(text)
                 .map(size -> "sizeMiB: " + size.toBigInteger())
-                .or(() -> Optional.of(text).filter(path -> path.startsWith("/")).map("image: "::concat))
+                .or(() ->
+                        Optional.of(text)
+                                .filter(path -> path.startsWith("/"))
+                                .map("image: "::concat))
                 .map("disks: [{name: root, kind: mirrored, %s}]"::formatted);
     }
 
@@ -215,7 +227,8 @@ final class FieldAliases {
     private static String suggestSize(String field, String alias, String text) {
         var number = Amounts.parseInteger(text).map(BigDecimal::longValue).orElse(0L);
         var unit = normalize(alias).matches(".*gi?b") ? "G" : "";
-        long bytesThreshold = field.equals("sizeMiB") ? Amounts.MAX_DISK_MIB : LIKELY_BYTES_THRESHOLD;
+        long bytesThreshold =
+                field.equals("sizeMiB") ? Amounts.MAX_DISK_MIB : LIKELY_BYTES_THRESHOLD;
         if (unit.isEmpty() && number >= bytesThreshold) {
             return "use %s: %d if you meant %d bytes".formatted(field, number / KIB / KIB, number);
         }

@@ -34,7 +34,9 @@ public final class FieldReader {
 
     public static String toDisplayText(String text, int maxLength) {
         var sanitized = PlainText.maskControlCharacters(InvisibleCharacters.makeVisible(text));
-        return sanitized.length() <= maxLength ? sanitized : sanitized.substring(0, maxLength) + "…";
+        return sanitized.length() <= maxLength
+                ? sanitized
+                : sanitized.substring(0, maxLength) + "…";
     }
 
     public void addError(String field, String reason) {
@@ -61,7 +63,9 @@ public final class FieldReader {
                                     ? "expected 1 to %d characters, but got %d"
                                             .formatted(maxLength, text.length())
                                     : "must be a single line without control characters, but got '%s'; %s"
-                                            .formatted(toDisplayText(text), controlCharAdvice(controlChar.getAsInt())));
+                                            .formatted(
+                                                    toDisplayText(text),
+                                                    controlCharAdvice(controlChar.getAsInt())));
             return Optional.empty();
         }
         return Optional.of(text);
@@ -103,6 +107,7 @@ public final class FieldReader {
 
     /**
      * Reads text that must pass a validator.
+     *
      * @param expected describes the valid format in the error message
      */
     public Optional<String> text(
@@ -111,7 +116,10 @@ public final class FieldReader {
                 .filter(text -> {
                     boolean isValid = validator.apply(text);
                     if (!isValid) {
-                        addError(field, "expected %s, but got '%s'".formatted(expected, toDisplayText(text)));
+                        addError(
+                                field,
+                                "expected %s, but got '%s'"
+                                        .formatted(expected, toDisplayText(text)));
                     }
                     return isValid;
                 });
@@ -159,7 +167,10 @@ public final class FieldReader {
                         .filter(n -> n.compareTo(BigDecimal.valueOf(min)) >= 0)
                         .filter(n -> n.compareTo(BigDecimal.valueOf(max)) <= 0);
         if (number.isEmpty()) {
-            addError(field, "expected %s, but got %s".formatted(expected, DocumentParser.describeValue(value.get())));
+            addError(
+                    field,
+                    "expected %s, but got %s"
+                            .formatted(expected, DocumentParser.describeValue(value.get())));
         }
         return number.map(BigDecimal::intValueExact).orElse(min);
     }
@@ -201,7 +212,8 @@ public final class FieldReader {
     }
 
     /** Reads a list. An element is skipped if {@code elementReader} returns empty for it. */
-    public <T> List<T> list(String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
+    public <T> List<T> list(
+            String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
         var value = get(field);
         if (value.isEmpty()) {
             return List.of();
@@ -223,14 +235,16 @@ public final class FieldReader {
         }
         var values = new ArrayList<T>();
         for (int i = 0; i < value.get().size(); i++) {
-            elementReader.apply(new Element(value.get().get(i), i, "%s[%d]".formatted(field, i)))
+            elementReader
+                    .apply(new Element(value.get().get(i), i, "%s[%d]".formatted(field, i)))
                     .ifPresent(values::add);
         }
         return values;
     }
 
     /** Reads a list, treating a single value as a list of one element. */
-    public <T> List<T> oneOrMore(String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
+    public <T> List<T> oneOrMore(
+            String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
         return get(field)
                 .filter(JsonNode::isValueNode)
                 .map(value -> elementReader.apply(new Element(value, 0, field)).stream().toList())
@@ -248,6 +262,7 @@ public final class FieldReader {
 
     /**
      * An element of a list field.
+     *
      * @param field the element's name in error messages, such as {@code disks[0]}
      */
     public record Element(JsonNode node, int index, String field) {}
@@ -302,12 +317,15 @@ public final class FieldReader {
             if (knownFields.contains(name) || ignoredFields.contains(name)) {
                 continue;
             }
-            var advice = YamlTypos.diagnoseToken(name).or(() -> FieldAliases.advice(name, knownFields));
+            var advice =
+                    YamlTypos.diagnoseToken(name).or(() -> FieldAliases.advice(name, knownFields));
             if (advice.isPresent()) {
                 addError(toDisplayText(name), advice.get());
                 continue;
             }
-            var intendedField = FieldAliases.findIntendedField(section, name, knownFields, node).filter(knownFields::contains);
+            var intendedField =
+                    FieldAliases.findIntendedField(section, name, knownFields, node)
+                            .filter(knownFields::contains);
             if (intendedField.isPresent()) {
                 if (!has(intendedField.get())) {
                     // The intended field may have been reported as missing. Remove that error,
@@ -316,10 +334,15 @@ public final class FieldReader {
                 }
                 addError(
                         toDisplayText(name),
-                        "unknown field; " + FieldAliases.suggestReplacement(section, intendedField.get(), name, node));
+                        "unknown field; "
+                                + FieldAliases.suggestReplacement(
+                                        section, intendedField.get(), name, node));
             } else {
-                boolean hintAlreadyShown = errors.stream().anyMatch(error -> error.reason().endsWith(validFieldsHint));
-                addError(toDisplayText(name), "unknown field" + (hintAlreadyShown ? "" : validFieldsHint));
+                boolean hintAlreadyShown =
+                        errors.stream().anyMatch(error -> error.reason().endsWith(validFieldsHint));
+                addError(
+                        toDisplayText(name),
+                        "unknown field" + (hintAlreadyShown ? "" : validFieldsHint));
             }
         }
     }

@@ -49,7 +49,8 @@ public final class ForeignFormatDetector {
         return node.has("name") || node.has("memoryMiB")
                 ? Optional.empty()
                 : node.propertyStream()
-                        .flatMap(field -> describeNesting(field.getKey(), field.getValue()).stream())
+                        .flatMap(
+                                field -> describeNesting(field.getKey(), field.getValue()).stream())
                         .findFirst();
     }
 

@@ -39,10 +39,15 @@ final class InvisibleCharacters {
 
     /** Returns an error message for the first invisible character outside quotes and comments. */
     static Optional<String> describeFirstInYaml(String yaml) {
-        var masked = QUOTED_OR_COMMENT.matcher(yaml).replaceAll(match -> " ".repeat(match.group().length()));
+        var masked =
+                QUOTED_OR_COMMENT
+                        .matcher(yaml)
+                        .replaceAll(match -> " ".repeat(match.group().length()));
         var matcher = INVISIBLE.matcher(masked);
         return matcher.find()
-                ? Optional.of(errorMessage(TextDecoder.lineNumberAt(masked, matcher.start()), matcher.group()))
+                ? Optional.of(
+                        errorMessage(
+                                TextDecoder.lineNumberAt(masked, matcher.start()), matcher.group()))
                 : Optional.empty();
     }
 

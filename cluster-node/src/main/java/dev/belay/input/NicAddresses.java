@@ -14,7 +14,8 @@ public final class NicAddresses {
     public static final String MAC_FORMAT_DESCRIPTION =
             "a unicast MAC address like 52:54:00:12:34:56 (six hex bytes, the first one even)";
 
-    private static final Pattern UNICAST_MAC = Pattern.compile("[0-9a-f][02468ace](:[0-9a-f]{2}){5}");
+    private static final Pattern UNICAST_MAC =
+            Pattern.compile("[0-9a-f][02468ace](:[0-9a-f]{2}){5}");
 
     /** Matches a notation such as 52-54-0-12-34-56. */
     private static final Pattern SEPARATED_OCTETS =
@@ -23,6 +24,7 @@ public final class NicAddresses {
     /** Matches a notation such as 5254.0012.3456 or 525400123456. */
     private static final Pattern GROUPED_DIGITS =
             Pattern.compile("[0-9a-f]{12}|[0-9a-f]{4}([.:-])[0-9a-f]{4}\\1[0-9a-f]{4}");
+
     private static final Pattern IPV4 = Pattern.compile("\\d{1,3}(\\.\\d{1,3}){3}");
 
     private NicAddresses() {}

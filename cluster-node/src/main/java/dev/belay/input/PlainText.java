@@ -20,7 +20,8 @@ public final class PlainText {
     /** Control characters and bidirectional formatting characters. */
     private static final String CONTROL_RANGES = "\\p{Cc}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}";
 
-    private static final Pattern CONTROL_EXCEPT_NEWLINE_AND_TAB = Pattern.compile("[" + CONTROL_RANGES + "&&[^\\n\\t]]");
+    private static final Pattern CONTROL_EXCEPT_NEWLINE_AND_TAB =
+            Pattern.compile("[" + CONTROL_RANGES + "&&[^\\n\\t]]");
     private static final Pattern ANY_CONTROL = Pattern.compile("[" + CONTROL_RANGES + "]");
 
     private PlainText() {}
@@ -35,11 +36,17 @@ public final class PlainText {
      * Each line ends with a newline. Trailing blank lines are ignored.
      */
     public static String lastLines(String text, int maxLines) {
-        var sanitized = CONTROL_EXCEPT_NEWLINE_AND_TAB.matcher(normalizeLineEndings(ESCAPES.matcher(text).replaceAll(""))).replaceAll("");
+        var sanitized =
+                CONTROL_EXCEPT_NEWLINE_AND_TAB
+                        .matcher(normalizeLineEndings(ESCAPES.matcher(text).replaceAll("")))
+                        .replaceAll("");
         var lines = sanitized.stripTrailing().lines().toList();
         return String.join(
                 "",
-                lines.stream().skip(Math.max(0, lines.size() - maxLines)).map(line -> line + "\n").toList());
+                lines.stream()
+                        .skip(Math.max(0, lines.size() - maxLines))
+                        .map(line -> line + "\n")
+                        .toList());
     }
 
     private static String normalizeLineEndings(String text) {

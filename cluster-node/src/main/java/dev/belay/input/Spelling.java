@@ -15,7 +15,8 @@ public final class Spelling {
      */
     public static Optional<String> closestMatch(String input, Collection<String> candidates) {
         return candidates.stream()
-                .filter(candidate -> editDistance(input, candidate) <= Math.max(1, candidate.length() / 4))
+                .filter(candidate ->
+                        editDistance(input, candidate) <= Math.max(1, candidate.length() / 4))
                 .min(Comparator.comparingInt(candidate -> editDistance(input, candidate)));
     }
 

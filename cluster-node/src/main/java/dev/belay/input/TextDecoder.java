@@ -43,7 +43,8 @@ public final class TextDecoder {
             var decodedPrefix = out.flip().toString();
             throw new UnreadableInputException(
                     "invalid %s on line %d; save the file as UTF-8"
-                            .formatted(charset, lineNumberAt(decodedPrefix, decodedPrefix.length())));
+                            .formatted(
+                                    charset, lineNumberAt(decodedPrefix, decodedPrefix.length())));
         }
         return BYTE_ORDER_MARKS.matcher(out.flip()).replaceAll("");
     }

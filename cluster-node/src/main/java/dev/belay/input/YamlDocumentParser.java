@@ -80,15 +80,19 @@ final class YamlDocumentParser {
 
     private JsonNode toTree(Node node) throws UnreadableInputException {
         if (++nodeCount > MAX_NODES) {
-            throw new UnreadableInputException("the document is too large after expanding aliases (*name)");
+            throw new UnreadableInputException(
+                    "the document is too large after expanding aliases (*name)");
         }
         if (node.getTag().getValue().startsWith("!")) {
             throw new UnreadableInputException(
                     "line %d contains the unsupported tag %s"
-                            .formatted(lineNumber(node), FieldReader.toDisplayText(node.getTag().getValue())));
+                            .formatted(
+                                    lineNumber(node),
+                                    FieldReader.toDisplayText(node.getTag().getValue())));
         }
         if (++depth > MAX_DEPTH) {
-            throw new UnreadableInputException("line %d is nested too deeply".formatted(lineNumber(node)));
+            throw new UnreadableInputException(
+                    "line %d is nested too deeply".formatted(lineNumber(node)));
         }
         var tree = convertNode(node);
         depth--;
@@ -108,7 +112,9 @@ final class YamlDocumentParser {
                 yield array;
             }
             case MappingNode mapping -> convertMapping(mapping);
-            default -> throw new UnreadableInputException("unsupported syntax on line " + lineNumber(node));
+            default ->
+                    throw new UnreadableInputException(
+                            "unsupported syntax on line " + lineNumber(node));
         };
     }
 
@@ -131,7 +137,10 @@ final class YamlDocumentParser {
             if (previousLine != null) {
                 throw new UnreadableInputException(
                         "duplicate field '%s' on lines %d and %d"
-                                .formatted(FieldReader.toDisplayText(name), previousLine, lineNumber(key)));
+                                .formatted(
+                                        FieldReader.toDisplayText(name),
+                                        previousLine,
+                                        lineNumber(key)));
             }
             explicitFields.set(name, toTree(entry.getValueNode()));
         }
@@ -143,7 +152,8 @@ final class YamlDocumentParser {
      * Applies a YAML merge key ({@code <<}). If several merged objects have the same field, the
      * first value wins.
      */
-    private static void merge(JsonNode from, int line, ObjectNode to) throws UnreadableInputException {
+    private static void merge(JsonNode from, int line, ObjectNode to)
+            throws UnreadableInputException {
         var sources = from instanceof ArrayNode list ? list : NODE_FACTORY.arrayNode().add(from);
         for (var source : sources) {
             if (!source.isObject()) {
@@ -163,7 +173,8 @@ final class YamlDocumentParser {
         var text = scalar.getValue();
         var invisibleCharacter = isPlain(scalar) ? InvisibleCharacters.findFirst(text) : "";
         if (!invisibleCharacter.isEmpty()) {
-            throw new UnreadableInputException(InvisibleCharacters.errorMessage(lineNumber(scalar), invisibleCharacter));
+            throw new UnreadableInputException(
+                    InvisibleCharacters.errorMessage(lineNumber(scalar), invisibleCharacter));
         }
         return switch (scalar.getScalarStyle()) {
             case FOLDED, LITERAL -> TRAILING_NEWLINES.matcher(text).replaceAll("");
@@ -206,7 +217,9 @@ final class YamlDocumentParser {
         if (!(e instanceof MarkedYAMLException markedError)) {
             return FieldReader.toDisplayText(String.valueOf(e.getMessage()), 200);
         }
-        var typo = YamlTypos.diagnoseDocument(text).or(() -> YamlTypos.diagnoseParseError(markedError, text));
+        var typo =
+                YamlTypos.diagnoseDocument(text)
+                        .or(() -> YamlTypos.diagnoseParseError(markedError, text));
         if (typo.isPresent()) {
             return typo.get();
         }
@@ -214,6 +227,7 @@ final class YamlDocumentParser {
         var position = markedError.getProblemMark();
         return position == null
                 ? problem
-                : "%s (line %d, column %d)".formatted(problem, position.getLine() + 1, position.getColumn() + 1);
+                : "%s (line %d, column %d)"
+                        .formatted(problem, position.getLine() + 1, position.getColumn() + 1);
     }
 }

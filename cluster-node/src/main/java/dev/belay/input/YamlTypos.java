@@ -41,7 +41,10 @@ final class YamlTypos {
             if (colonMatcher.matches()) {
                 return Optional.of(
                         "missing space after the colon on line %d; use %s: %s"
-                                .formatted(i + 1, colonMatcher.group(1), FieldReader.toDisplayText(colonMatcher.group(2))));
+                                .formatted(
+                                        i + 1,
+                                        colonMatcher.group(1),
+                                        FieldReader.toDisplayText(colonMatcher.group(2))));
             }
             var dashMatcher = NO_SPACE_AFTER_DASH.matcher(line);
             if (dashMatcher.matches()) {
@@ -59,7 +62,9 @@ final class YamlTypos {
         if (colonMatcher.matches()) {
             return Optional.of(
                     "missing space after the colon; use %s: %s"
-                            .formatted(colonMatcher.group(1), FieldReader.toDisplayText(colonMatcher.group(2))));
+                            .formatted(
+                                    colonMatcher.group(1),
+                                    FieldReader.toDisplayText(colonMatcher.group(2))));
         }
         return token.matches("-[A-Za-z]+")
                 ? Optional.of("missing space after the dash; use - " + token.substring(1) + ":")
@@ -115,7 +120,9 @@ final class YamlTypos {
                         "line %d is indented %s %s than the lines above it"
                                 .formatted(
                                         lines.size(),
-                                        indentDifference == 1 ? "one space" : indentDifference + " spaces",
+                                        indentDifference == 1
+                                                ? "one space"
+                                                : indentDifference + " spaces",
                                         lastIndent < nearestIndent ? "less" : "more"));
     }
 

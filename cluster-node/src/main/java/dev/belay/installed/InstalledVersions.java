@@ -54,10 +54,11 @@ public final class InstalledVersions {
 
     /**
      * An installed version of Belay.
+     *
      * @param name the package version
      * @param directory the real path of the version's directory, without symbolic links
      * @param maxClusterVersion the highest supported cluster version (the feature level that all
-     * nodes share)
+     *     nodes share)
      */
     public record Version(String name, Path directory, int maxClusterVersion) {}
 
@@ -69,7 +70,8 @@ public final class InstalledVersions {
         return Optional.ofNullable(System.getProperty("belay.root"))
                 .map(root -> Path.of(root).getParent())
                 .filter(runDirectory -> runDirectory.endsWith(RUN_DIRECTORY))
-                .map(runDirectory -> new InstalledVersions(Objects.requireNonNull(runDirectory.getParent())))
+                .map(runDirectory ->
+                        new InstalledVersions(Objects.requireNonNull(runDirectory.getParent())))
                 .filter(versions -> versions.get(Link.NEWEST).isPresent());
     }
 
@@ -110,10 +112,12 @@ public final class InstalledVersions {
      *
      * <p>During installation, a version briefly has no link. A directory is therefore deleted only
      * if the previous call also found it unused.
+     *
      * @param isQemuNeeded tests whether a VM may still need the named QEMU build
      * @return the names of the deleted directories
      */
-    public List<String> deleteUnused(int clusterVersion, Predicate<String> isQemuNeeded) throws IOException {
+    public List<String> deleteUnused(int clusterVersion, Predicate<String> isQemuNeeded)
+            throws IOException {
         var startableVersions =
                 Stream.of(Link.values())
                         .flatMap(link -> get(link).stream())
@@ -147,7 +151,8 @@ public final class InstalledVersions {
     }
 
     private List<Path> listDirectories(String glob) throws IOException {
-        try (var entries = Files.newDirectoryStream(home.resolve(RUN_DIRECTORY).toRealPath(), glob)) {
+        try (var entries =
+                Files.newDirectoryStream(home.resolve(RUN_DIRECTORY).toRealPath(), glob)) {
             return StreamSupport.stream(entries.spliterator(), false).toList();
         }
     }

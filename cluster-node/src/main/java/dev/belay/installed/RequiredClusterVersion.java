@@ -11,13 +11,15 @@ import java.nio.file.Path;
  *
  * <p>All nodes store a new version before the cluster activates it. The stored version may
  * therefore be higher than the version in the Raft log.
+ *
  * @param release a Belay release that supports the version
  */
 public record RequiredClusterVersion(int version, String release) {
     public static final String FILE_NAME = "cluster-version";
 
     /** The default if the file is missing. Early Belay releases did not write it. */
-    public static final RequiredClusterVersion NONE = new RequiredClusterVersion(ClusterVersion.FIRST, "");
+    public static final RequiredClusterVersion NONE =
+            new RequiredClusterVersion(ClusterVersion.FIRST, "");
 
     public static RequiredClusterVersion read(Path dataDir) throws IOException {
         var file = dataDir.resolve(FILE_NAME);

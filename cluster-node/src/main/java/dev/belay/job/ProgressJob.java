@@ -48,8 +48,9 @@ public final class ProgressJob implements AutoCloseable {
      * Creates a job that is started by {@link #start} and is never interrupted. Use this if the
      * task must run even without a reader, because it has to release resources that are already
      * held.
+     *
      * @param onCancel runs on each {@link #close} unless cancellation is disabled, even if the task
-     * has finished
+     *     has finished
      */
     public ProgressJob(Runnable onCancel) {
         this.onFirstRead = () -> {};

@@ -13,10 +13,11 @@ import java.util.Optional;
 /**
  * One update from a long-running job: its progress, a warning, or its outcome. Each update is sent
  * as one line of JSON.
+ *
  * @param done whether the job has succeeded
  * @param bytes the progress of the current phase
  * @param result the job-specific fields, such as a backup's directory. Unknown fields are
- * preserved, so that a newer node's result reaches the client intact.
+ *     preserved, so that a newer node's result reaches the client intact.
  */
 public record ProgressLine(
         boolean done,
@@ -31,17 +32,26 @@ public record ProgressLine(
     private static final List<String> COMMON_FIELDS =
             List.of("done", "percent", "bytes", "totalBytes", "waitingFor", "error", "warning");
 
-    static ProgressLine running(int percent, Optional<ByteCount> bytes, Optional<String> waitingFor) {
-        return new ProgressLine(false, percent, bytes, waitingFor, NONE, NONE, JSON.createObjectNode());
+    static ProgressLine running(
+            int percent, Optional<ByteCount> bytes, Optional<String> waitingFor) {
+        return new ProgressLine(
+                false, percent, bytes, waitingFor, NONE, NONE, JSON.createObjectNode());
     }
 
     public static ProgressLine succeeded(Map<String, ?> result) {
-        return new ProgressLine(true, 0, Optional.empty(), NONE, NONE, NONE, JSON.valueToTree(result));
+        return new ProgressLine(
+                true, 0, Optional.empty(), NONE, NONE, NONE, JSON.valueToTree(result));
     }
 
     public static ProgressLine failed(String reason) {
         return new ProgressLine(
-                false, 0, Optional.empty(), NONE, Optional.of(reason), NONE, JSON.createObjectNode());
+                false,
+                0,
+                Optional.empty(),
+                NONE,
+                Optional.of(reason),
+                NONE,
+                JSON.createObjectNode());
     }
 
     public static ProgressLine ofWarning(String text) {
@@ -89,13 +99,15 @@ public record ProgressLine(
     }
 
     public static ProgressLine parse(String json) throws JsonProcessingException {
-        var line = JSON.readTree(json) instanceof ObjectNode object ? object : JSON.createObjectNode();
+        var line =
+                JSON.readTree(json) instanceof ObjectNode object ? object : JSON.createObjectNode();
         return new ProgressLine(
                 line.path("done").asBoolean(),
                 line.path("percent").asInt(),
                 Optional.ofNullable(line.get("bytes"))
                         .map(bytesDone ->
-                                new ByteCount(bytesDone.asLong(), line.path("totalBytes").asLong())),
+                                new ByteCount(
+                                        bytesDone.asLong(), line.path("totalBytes").asLong())),
                 Optional.ofNullable(line.get("waitingFor")).map(JsonNode::asText),
                 Optional.ofNullable(line.get("error")).map(JsonNode::asText),
                 Optional.ofNullable(line.get("warning")).map(JsonNode::asText),

@@ -19,7 +19,8 @@ public final class ProgressStream {
     private static final Duration BYTE_REPORT_INTERVAL = Duration.ofSeconds(1);
 
     private final BlockingQueue<Optional<ProgressLine>> updates = new LinkedBlockingQueue<>();
-    private volatile ProgressLine latestProgress = ProgressLine.running(0, Optional.empty(), Optional.empty());
+    private volatile ProgressLine latestProgress =
+            ProgressLine.running(0, Optional.empty(), Optional.empty());
     private volatile boolean hasEnded;
     private boolean hasReported;
     private TimeMark lastReportedAt = TimeMark.now();
@@ -51,7 +52,9 @@ public final class ProgressStream {
      * clears this state.
      */
     public synchronized void reportWaiting(String activity) {
-        report(ProgressLine.running(latestProgress.percent(), Optional.empty(), Optional.of(activity)));
+        report(
+                ProgressLine.running(
+                        latestProgress.percent(), Optional.empty(), Optional.of(activity)));
     }
 
     private void report(ProgressLine update) {
@@ -75,6 +78,7 @@ public final class ProgressStream {
     /** Waits for the next update. Returns empty at the end of the stream. */
     Optional<ProgressLine> nextUpdate() throws InterruptedException {
         var update = updates.poll(KEEPALIVE_INTERVAL.toSeconds(), TimeUnit.SECONDS);
-        return Objects.requireNonNullElse(update, Optional.of(latestProgress).filter(_ -> !hasEnded));
+        return Objects.requireNonNullElse(
+                update, Optional.of(latestProgress).filter(_ -> !hasEnded));
     }
 }

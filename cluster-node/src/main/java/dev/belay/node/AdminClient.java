@@ -59,7 +59,8 @@ record AdminClient(
     }
 
     @Override
-    public CompletionStage<Reply<VmState>> request(VmName vm, VmInput.Request request, RequestAudited audit) {
+    public CompletionStage<Reply<VmState>> request(
+            VmName vm, VmInput.Request request, RequestAudited audit) {
         boolean isCreate =
                 request instanceof VmInput.Create || request instanceof VmInput.CreateWithDisks;
         return (isCreate ? CompletableFuture.completedFuture(true) : vmNames.contains(vm))
@@ -89,7 +90,8 @@ record AdminClient(
     }
 
     @Override
-    public CompletionStage<Reply<ClusterState>> request(ClusterInput.Request request, RequestAudited audit) {
+    public CompletionStage<Reply<ClusterState>> request(
+            ClusterInput.Request request, RequestAudited audit) {
         return send(replyTo -> new AdminActor.ToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
     }
 
@@ -100,7 +102,9 @@ record AdminClient(
                 replyTo ->
                         new AdminActor.ToSingleton<>(
                                 singleton, new SingletonEntity.Request<>(input, audit, replyTo)),
-                singleton.equals(Singletons.ENCRYPTION) ? KEY_REGISTRATION_TIMEOUT : REQUEST_TIMEOUT);
+                singleton.equals(Singletons.ENCRYPTION)
+                        ? KEY_REGISTRATION_TIMEOUT
+                        : REQUEST_TIMEOUT);
     }
 
     @Override
@@ -144,8 +148,7 @@ record AdminClient(
 
     @Override
     public <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout) {
-        return send(
-                replyTo -> new AdminActor.QueryServer(server, query.apply(replyTo)), timeout);
+        return send(replyTo -> new AdminActor.QueryServer(server, query.apply(replyTo)), timeout);
     }
 
     @Override
@@ -156,12 +159,13 @@ record AdminClient(
 
     @Override
     public CompletionStage<Reply<GuestStreams>> open(
-            ServerName server, Query<ServerQueryHandler.ChannelOpened> query, Duration extraTimeout) {
+            ServerName server,
+            Query<ServerQueryHandler.ChannelOpened> query,
+            Duration extraTimeout) {
         return ask(server, query, REQUEST_TIMEOUT.plus(extraTimeout))
                 .thenApply(reply ->
                         reply.refusal()
                                 .map(Reply::<GuestStreams>conflict)
-                                .orElseGet(
-                                        () -> new Reply.Done<>(GuestStreams.of(reply, system))));
+                                .orElseGet(() -> new Reply.Done<>(GuestStreams.of(reply, system))));
     }
 }

@@ -28,10 +28,12 @@ final class BindCheck {
         }
     }
 
-    static NodeStartupException bindFailure(String address, int port, String settingKey, IOException e) {
+    static NodeStartupException bindFailure(
+            String address, int port, String settingKey, IOException e) {
         var reason = String.valueOf(e.getMessage());
         return new NodeStartupException(
-                "Cannot listen on %s:%d (%s): %s%s".formatted(address, port, settingKey, reason, remedy(reason)),
+                "Cannot listen on %s:%d (%s): %s%s"
+                        .formatted(address, port, settingKey, reason, remedy(reason)),
                 e);
     }
 

@@ -23,6 +23,7 @@ final class BootRegistration {
     /**
      * Returns true if the newest generation was formed but this node failed to join it in time.
      * Returns true at most once per generation.
+     *
      * @param now the current time on a monotonic clock
      */
     boolean isDueAgain(long newestGeneration, Duration now) {
@@ -30,7 +31,8 @@ final class BootRegistration {
             lastSeenGeneration = newestGeneration;
             generationChangedAt = now;
         }
-        if (generationChangedAt == null || now.minus(generationChangedAt).compareTo(joinTimeout) < 0) {
+        if (generationChangedAt == null
+                || now.minus(generationChangedAt).compareTo(joinTimeout) < 0) {
             return false;
         }
         generationChangedAt = null;

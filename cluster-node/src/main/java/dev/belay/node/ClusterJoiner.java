@@ -52,6 +52,7 @@ final class ClusterJoiner {
 
     /**
      * Creates the joiner.
+     *
      * @param hasQuorum whether this node is in contact with a Raft quorum
      * @param restartProcess exits this process immediately. Its supervisor then restarts it.
      */
@@ -87,7 +88,8 @@ final class ClusterJoiner {
         try {
             var registration =
                     new BootRegistration(
-                            formation.newestGeneration(), discoveryTimeout.multipliedBy(JOIN_TIMEOUT_FACTOR));
+                            formation.newestGeneration(),
+                            discoveryTimeout.multipliedBy(JOIN_TIMEOUT_FACTOR));
             recordBoot();
             // The seed nodes exclude this node, so Pekko never forms a cluster on its own.
             Cluster.get(system).manager().tell(new JoinSeedNodes(seedNodes()));
@@ -157,7 +159,8 @@ final class ClusterJoiner {
                     awaitMembership(FOUNDING_TIMEOUT);
                 }
                 case ClusterFormation.FoundingResult.Refused(var reason) ->
-                        logWaitReasonIfChanged("not in a cluster yet and cannot form one: " + reason);
+                        logWaitReasonIfChanged(
+                                "not in a cluster yet and cannot form one: " + reason);
             }
         } catch (ExecutionException | TimeoutException _) {
             logWaitReasonIfChanged(quorumWaitMessage());

@@ -65,9 +65,11 @@ final class DataDirectory {
      *
      * <p>The first two Belay releases ignore the version file. To stop them too, this method
      * appends text to the owner file, which they then reject as a different node's name.
+     *
      * @param release a Belay release that supports the version
      */
-    static synchronized void recordRequiredVersion(Path directory, String nodeName, int version, String release) {
+    static synchronized void recordRequiredVersion(
+            Path directory, String nodeName, int version, String release) {
         var required = new RequiredClusterVersion(version, release);
         try {
             // During startup, the Raft log may still show an older version than the recorded one.
@@ -79,7 +81,10 @@ final class DataDirectory {
         }
         // Write the version file last, so that both writes are repeated if the process crashes
         // between them.
-        write(directory, OWNER_FILE, "%s (in a cluster that needs Belay %s)".formatted(nodeName, release));
+        write(
+                directory,
+                OWNER_FILE,
+                "%s (in a cluster that needs Belay %s)".formatted(nodeName, release));
         write(directory, RequiredClusterVersion.FILE_NAME, required.toFileContent());
         requiredVersion = version;
     }

@@ -17,9 +17,10 @@ final class ExclusionDetector {
 
     /**
      * A Raft voter in this node's list of Pekko members.
+     *
      * @param isReachable whether the voter responds to this node's heartbeats
      * @param hasSeenGossip whether the voter has seen this node's latest membership gossip. A voter
-     * ignores the gossip of nodes outside its own cluster.
+     *     ignores the gossip of nodes outside its own cluster.
      */
     record VotingMember(boolean isReachable, boolean hasSeenGossip) {
         private boolean isIgnoringGossip() {
@@ -31,11 +32,13 @@ final class ExclusionDetector {
 
     /**
      * Records an observation, and returns whether this node has been in a minority for too long.
+     *
      * @param members the voters that this node regards as members, including itself if it votes
      * @param hasQuorum whether this node is in contact with a Raft quorum
      * @param now the current time on a monotonic clock
      */
-    boolean isExcluded(Collection<VotingMember> members, long voterCount, boolean hasQuorum, Duration now) {
+    boolean isExcluded(
+            Collection<VotingMember> members, long voterCount, boolean hasQuorum, Duration now) {
         if (2 * countMembers(members) > voterCount || !hasQuorum) {
             inMinoritySince = null;
             return false;

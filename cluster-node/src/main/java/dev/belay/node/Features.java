@@ -2,8 +2,8 @@ package dev.belay.node;
 
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.lease.LeaseRenewer;
-import dev.belay.config.NodeStartupException;
 import dev.belay.config.Manual;
+import dev.belay.config.NodeStartupException;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.access.AccessControl;
@@ -23,10 +23,10 @@ import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.status.StatusFeature;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.vm.VmFeature;
-import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HttpApi;
 import dev.belay.http.HttpServer;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.os.PeriodicTask;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.tunnel.Tunnel;
@@ -54,8 +54,9 @@ final class Features {
 
     /**
      * Node components that are each needed by only one feature.
+     *
      * @param accountsListener called every second with true if the cluster has user accounts, or
-     * false otherwise
+     *     false otherwise
      * @param recordVersion records the cluster version in the data directory
      */
     record Dependencies(
@@ -77,9 +78,11 @@ final class Features {
 
     /**
      * Starts all features and the API server.
+     *
      * @param taskRunner starts a task, and stops it when the node stops
      */
-    static void start(NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskRunner) {
+    static void start(
+            NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskRunner) {
         var accounts =
                 new AccountCache(
                         node,
@@ -97,7 +100,10 @@ final class Features {
         add(EncryptionFeature.of(node, dependencies.tunnel()));
         add(ImageFeature.of(node));
         add(new Feature(VmFeature::resources));
-        var staging = dependencies.bulkQueue().map(bulkQueue -> new ImportStagingArea(node.settings(), bulkQueue));
+        var staging =
+                dependencies
+                        .bulkQueue()
+                        .map(bulkQueue -> new ImportStagingArea(node.settings(), bulkQueue));
         add(ImportFeature.of(node, staging));
         add(AdoptionFeature.of(node, staging));
         add(ServerFeature.of(node));
@@ -124,7 +130,8 @@ final class Features {
     }
 
     private boolean allowsRemoteLogin() {
-        return accounts.accounts().requiresAuthentication() || node.settings().isEnabled("http.remote");
+        return accounts.accounts().requiresAuthentication()
+                || node.settings().isEnabled("http.remote");
     }
 
     /**
@@ -139,7 +146,9 @@ final class Features {
     private Route route(Endpoint endpoint) {
         var api = node.apiContext(endpoint);
         return HttpApi.create(
-                features.stream().flatMap(feature -> feature.resources().apply(api).stream()).toList(),
+                features.stream()
+                        .flatMap(feature -> feature.resources().apply(api).stream())
+                        .toList(),
                 new AccessControl(api, accounts));
     }
 

@@ -8,8 +8,8 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.replica.Hypervisor;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerNode;
@@ -119,7 +119,8 @@ final class GracefulShutdown {
             Hypervisor hypervisor,
             VoterShutdownDelay voterDelay,
             Path dataDir) {
-        var shutdown = new GracefulShutdown(system, self, model, wiring, hypervisor, voterDelay, dataDir);
+        var shutdown =
+                new GracefulShutdown(system, self, model, wiring, hypervisor, voterDelay, dataDir);
         onShutdown(system, shutdown::shutDownServer);
         Thread.ofVirtual().name("after-the-last-goodbye").start(shutdown::endLeftoverMaintenance);
     }
@@ -192,17 +193,25 @@ final class GracefulShutdown {
         wiring.tellServer(self, new ServerNode.Leave());
         boolean allVmsStopped =
                 Await.until(
-                        VM_STOP_TIMEOUT, POLL_MILLIS, () -> serverState() instanceof ServerState.Fenced);
-        LOG.info(allVmsStopped ? "no VMs are left on this server" : "timed out waiting for VMs to stop");
+                        VM_STOP_TIMEOUT,
+                        POLL_MILLIS,
+                        () -> serverState() instanceof ServerState.Fenced);
+        LOG.info(
+                allVmsStopped
+                        ? "no VMs are left on this server"
+                        : "timed out waiting for VMs to stop");
         if (allVmsStopped) {
             flushDiskCopies();
         }
         // End maintenance mode now, so that the server can accept VMs as soon as it has rebooted.
         // Until then it is fenced, so no VMs are assigned to it.
-        if (allVmsStopped && Files.exists(maintenanceMarker) && tryRequest(new ServerInput.EndMaintenance())) {
+        if (allVmsStopped
+                && Files.exists(maintenanceMarker)
+                && tryRequest(new ServerInput.EndMaintenance())) {
             deleteMarker();
         }
-        waitWhileVoteNeeded(voterDelay, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed()));
+        waitWhileVoteNeeded(
+                voterDelay, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed()));
     }
 
     /**
@@ -220,7 +229,9 @@ final class GracefulShutdown {
                     state.vm()
                             .jobs()
                             .forEach(job ->
-                                    entity.tell(new VmEntity.DeliverInput(new VmInput.DiskJobFinished(job))));
+                                    entity.tell(
+                                            new VmEntity.DeliverInput(
+                                                    new VmInput.DiskJobFinished(job))));
                 }
             }
         } while (Await.sleepMillis(RETRY_MILLIS));
@@ -255,16 +266,22 @@ final class GracefulShutdown {
             BooleanSupplier isEvacuationSettled =
                     () -> {
                         boolean isAwaitingPeer =
-                                model.view().isAnotherServerInitializing(self) && !peerStartupDeadline.hasPassed();
+                                model.view().isAnotherServerInitializing(self)
+                                        && !peerStartupDeadline.hasPassed();
                         return remainingVms()
                                 .filter(vms ->
                                         vms.isEmpty()
                                                 || (!isAwaitingPeer
                                                         && vms.stream()
-                                                                .noneMatch(VmEvacuationStatus::inProgress)))
+                                                                .noneMatch(
+                                                                        VmEvacuationStatus
+                                                                                ::inProgress)))
                                 .isPresent();
                     };
-            if (!Await.until(allowRestart ? RESTART_TIMEOUT : MIGRATION_TIMEOUT, POLL_MILLIS, isEvacuationSettled)
+            if (!Await.until(
+                            allowRestart ? RESTART_TIMEOUT : MIGRATION_TIMEOUT,
+                            POLL_MILLIS,
+                            isEvacuationSettled)
                     && !allowRestart) {
                 var extraTimeStart = TimeMark.now();
                 awaitRunningMigrations(isEvacuationSettled);
@@ -286,7 +303,10 @@ final class GracefulShutdown {
                 return;
             }
             transfers.forEach((vm, transfer) ->
-                    LOG.warn("delaying shutdown while {} migrates.{}", vm, transfer.messageSuffix()));
+                    LOG.warn(
+                            "delaying shutdown while {} migrates.{}",
+                            vm,
+                            transfer.messageSuffix()));
         }
     }
 
@@ -296,7 +316,8 @@ final class GracefulShutdown {
      */
     private Optional<List<VmEvacuationStatus>> remainingVms() {
         return serverState() instanceof ServerState.Registered registered
-                ? registered.maintenance()
+                ? registered
+                        .maintenance()
                         .map(maintenance ->
                                 VmEvacuationStatus.of(
                                         registered,
@@ -316,7 +337,8 @@ final class GracefulShutdown {
                     ClusterSharding.get(system)
                             .entityRefFor(ServerEntity.KEY, self.value())
                             .<Reply<ServerState>>ask(
-                                    replyTo -> new ServerEntity.Request(request, replyTo), ASK_TIMEOUT)
+                                    replyTo -> new ServerEntity.Request(request, replyTo),
+                                    ASK_TIMEOUT)
                             .toCompletableFuture()
                             .join();
             return reply instanceof Reply.Done;

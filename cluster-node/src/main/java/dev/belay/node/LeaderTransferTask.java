@@ -23,7 +23,8 @@ final class LeaderTransferTask {
     private final ClusterModel model;
     private final RaftJournal journal;
 
-    private LeaderTransferPolicy policy = LeaderTransferPolicy.INITIAL; // Confined to the polling thread.
+    private LeaderTransferPolicy policy =
+            LeaderTransferPolicy.INITIAL; // Confined to the polling thread.
 
     LeaderTransferTask(NodeDirectory nodeDirectory, ClusterModel model, RaftJournal journal) {
         this.nodeDirectory = nodeDirectory;
@@ -48,13 +49,16 @@ final class LeaderTransferTask {
         decision.transferTo().ifPresent(this::transferLeadership);
     }
 
-    private LeaderTransferPolicy.Voter toVoter(NodeDirectory.Node node, Set<String> leaderCandidates, ClusterView view) {
+    private LeaderTransferPolicy.Voter toVoter(
+            NodeDirectory.Node node, Set<String> leaderCandidates, ClusterView view) {
         return new LeaderTransferPolicy.Voter(
                 node.name(),
                 node.role() == Role.WITNESS,
                 leaderCandidates.contains(node.name().value()) && model.isReachable(node.name()),
                 LeaderTransferPolicy.failureCost(
-                        node.name(), model.activeVms().values(), view.isInMaintenance(node.name())));
+                        node.name(),
+                        model.activeVms().values(),
+                        view.isInMaintenance(node.name())));
     }
 
     private void transferLeadership(ServerName newLeader) {

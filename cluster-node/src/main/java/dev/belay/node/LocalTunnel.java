@@ -38,7 +38,9 @@ public final class LocalTunnel {
         var lastAddress = new AtomicReference<>(settings.self().address());
         // Keep the last resolved address while the host name cannot be resolved.
         Supplier<String> localAddress =
-                () -> lastAddress.updateAndGet(previous -> resolve(settings.self().address()).orElse(previous));
+                () ->
+                        lastAddress.updateAndGet(
+                                previous -> resolve(settings.self().address()).orElse(previous));
         var tunnel =
                 new Tunnel(
                         new Tunnel.Settings(
@@ -49,7 +51,8 @@ public final class LocalTunnel {
                                 settings.intValue("cluster.join-port"),
                                 findProgram(settings.stringValue("tunnel.program"))),
                         LocalTunnel::run,
-                        new TunnelFirewall(LocalTunnel::run, firewallPorts(settings, localAddress)));
+                        new TunnelFirewall(
+                                LocalTunnel::run, firewallPorts(settings, localAddress)));
         tunnel.start();
         new PeriodicTask("tunnel", "maintain the tunnel", tunnel::poll).start();
         return tunnel;
@@ -60,7 +63,8 @@ public final class LocalTunnel {
      */
     public static Optional<String> resolve(String host) {
         try {
-            return Optional.of(InetAddress.getByName(HostAddress.withoutBrackets(host)).getHostAddress());
+            return Optional.of(
+                    InetAddress.getByName(HostAddress.withoutBrackets(host)).getHostAddress());
         } catch (UnknownHostException _) {
             return Optional.empty();
         }
@@ -84,7 +88,8 @@ public final class LocalTunnel {
                 (input, command) -> run(DETECTION_TIMEOUT, input, command), findProgram(program));
     }
 
-    private static TunnelFirewall.Ports firewallPorts(NodeSettings settings, Supplier<String> localAddress) {
+    private static TunnelFirewall.Ports firewallPorts(
+            NodeSettings settings, Supplier<String> localAddress) {
         return new TunnelFirewall.Ports(
                 localAddress,
                 new TreeSet<>(
@@ -95,6 +100,8 @@ public final class LocalTunnel {
                                 settings.livenessPorts().replicas())),
                 settings.intValue("detour.port"),
                 new TreeSet<>(
-                        List.of(settings.intValue("cluster.join-port"), settings.endpoint().port())));
+                        List.of(
+                                settings.intValue("cluster.join-port"),
+                                settings.endpoint().port())));
     }
 }

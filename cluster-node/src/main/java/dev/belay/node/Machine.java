@@ -16,6 +16,7 @@ import java.util.function.Supplier;
 
 /**
  * The host facilities that a server needs to run VMs.
+ *
  * @param uplinks starts monitoring the client-facing NICs; must be called only once
  * @param bulkQueue the queue for long-running disk operations
  */
@@ -27,11 +28,14 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueu
 
     /** Creates the production implementation, which uses QEMU and the Linux kernel. */
     static Machine create(NodeSettings settings) {
-        var peerBuildsPoller = new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
+        var peerBuildsPoller =
+                new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
         peerBuildsPoller.task().start();
         var hypervisor =
                 new QemuHypervisor(
-                        withNumericAddress(settings.qemu()), peerBuildsPoller, DataDirectory::requiredVersion);
+                        withNumericAddress(settings.qemu()),
+                        peerBuildsPoller,
+                        DataDirectory::requiredVersion);
         return new Machine(
                 hypervisor.asHypervisor(),
                 () ->

@@ -1,9 +1,9 @@
 package dev.belay.node;
 
 import dev.belay.config.InvalidConfigException;
-import dev.belay.config.NodeStartupException;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
+import dev.belay.config.NodeStartupException;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import org.slf4j.bridge.SLF4JBridgeHandler;

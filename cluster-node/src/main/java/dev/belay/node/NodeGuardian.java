@@ -1,15 +1,15 @@
 package dev.belay.node;
 
 import dev.belay.admin.AdminActor;
+import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.CoordinatorAllocationStrategy;
 import dev.belay.cluster.CoordinatorAllocationStrategy.EntityInfo;
-import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.Singletons;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ServerFailureDetector;
-import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.version.NodeVersions;
-import dev.belay.cluster.Singletons;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.server.ServerInput;
@@ -27,13 +27,13 @@ import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
 import dev.belay.replica.PairHeartbeats;
 import dev.belay.replica.ReplicaStatus;
-import dev.belay.server.UplinkFailoverActor;
 import dev.belay.server.DrillActor;
 import dev.belay.server.FenceAgent;
 import dev.belay.server.IncarnationFile;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerHealth;
 import dev.belay.server.ServerNode;
+import dev.belay.server.UplinkFailoverActor;
 import dev.belay.server.Uplinks;
 import dev.belay.vm.VmEntity;
 import java.time.Duration;
@@ -86,6 +86,7 @@ final class NodeGuardian {
 
     /**
      * Creates the guardian.
+     *
      * @param actorsStarted is completed once the actors have been spawned
      */
     static Behavior<Message> create(
@@ -122,7 +123,8 @@ final class NodeGuardian {
                 spawnUplinkFailover(context, settings, wiring, components.uplinks());
                 context.spawn(
                         DrillActor.create(
-                                new KernelIsolation(() -> otherNodeAddresses(settings.nodeDirectory()))),
+                                new KernelIsolation(
+                                        () -> otherNodeAddresses(settings.nodeDirectory()))),
                         DrillActor.ACTOR_NAME);
             });
             var system = context.getSystem();
@@ -169,7 +171,9 @@ final class NodeGuardian {
                                                 wiring,
                                                 entity.getShard()))
                         .withMessageExtractor(extractor)
-                        .withAllocationStrategy(new CoordinatorAllocationStrategy(nodeDirectory, extractor::shardInfo))
+                        .withAllocationStrategy(
+                                new CoordinatorAllocationStrategy(
+                                        nodeDirectory, extractor::shardInfo))
                         .withSettings(
                                 ClusterShardingSettings.create(context.getSystem())
                                         // VmEntityActivator replaces this Pekko feature, because it
@@ -185,7 +189,8 @@ final class NodeGuardian {
                         .withMessageExtractor(new ShardPerEntityExtractor<>())
                         .withAllocationStrategy(
                                 new CoordinatorAllocationStrategy(
-                                        nodeDirectory, id -> serverEntityInfo(model, new ServerName(id))))
+                                        nodeDirectory,
+                                        id -> serverEntityInfo(model, new ServerName(id))))
                         .withRole("voter"));
         initSingletonRegion(
                 context.getSystem(),
@@ -209,7 +214,11 @@ final class NodeGuardian {
      * builds that are limited to cluster version 1 do not.
      */
     static void initAccountsRegion(ActorSystem<?> system, NodeDirectory nodeDirectory) {
-        initSingletonRegion(system, nodeDirectory, Singletons.ACCOUNTS.region(), NodeGuardian::createSingletonEntity);
+        initSingletonRegion(
+                system,
+                nodeDirectory,
+                Singletons.ACCOUNTS.region(),
+                NodeGuardian::createSingletonEntity);
     }
 
     private static void initSingletonRegion(
@@ -222,7 +231,8 @@ final class NodeGuardian {
                         .init(
                                 Entity.of(
                                                 SingletonEntity.key(region),
-                                                entity -> behaviorFactory.apply(entity.getEntityId()))
+                                                entity ->
+                                                        behaviorFactory.apply(entity.getEntityId()))
                                         .withMessageExtractor(new ShardPerEntityExtractor<>())
                                         .withAllocationStrategy(
                                                 new CoordinatorAllocationStrategy(
@@ -278,8 +288,10 @@ final class NodeGuardian {
                                                                 new ServerEntity.Join(
                                                                         join,
                                                                         self.address(),
-                                                                        settings.shouldChangeLeaseTerms()
-                                                                                && !isAdmitted(components))),
+                                                                        settings
+                                                                                        .shouldChangeLeaseTerms()
+                                                                                && !isAdmitted(
+                                                                                        components))),
                                         incarnation ->
                                                 entityRef(
                                                                 sharding,
@@ -304,7 +316,8 @@ final class NodeGuardian {
                                                         Sensors.of(settings, components.uplinks()),
                                                         settings.duration("calm.cool-down"),
                                                         wiring::failoverCandidates,
-                                                        components.hypervisor().inspector()::recheckEligibility,
+                                                        components.hypervisor().inspector()
+                                                                ::recheckEligibility,
                                                         input ->
                                                                 entityRef(
                                                                                 sharding,

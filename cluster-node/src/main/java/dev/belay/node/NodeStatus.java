@@ -4,16 +4,16 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.admin.Readiness;
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.NodeDirectory.Node;
-import dev.belay.cluster.liveness.NodeReport;
-import dev.belay.cluster.version.NodeVersions;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ApiExposureTracker;
+import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.PeerClockMonitor;
+import dev.belay.cluster.version.NodeVersions;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.Singleton;
-import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerState;
@@ -128,7 +128,8 @@ record NodeStatus(
                     "maintenance";
             case ServerState.Live live when isReachable ->
                     live.failures().quarantined() ? "quarantined" : "up";
-            case ServerState.Live live -> live.fencingSuspension().isPresent() ? "frozen" : "unreachable";
+            case ServerState.Live live ->
+                    live.fencingSuspension().isPresent() ? "frozen" : "unreachable";
             case ServerState.Suspect _ -> "unreachable";
             case ServerState.Unknown _ -> isReachable ? "up" : "absent";
         };
@@ -181,7 +182,9 @@ record NodeStatus(
         var leaseTermsMismatch =
                 model.cluster()
                         .leaseTerms()
-                        .flatMap(clusterTerms -> ClusterStateMachine.checkLeaseTerms(clusterTerms, settings.leaseTerms()));
+                        .flatMap(clusterTerms ->
+                                ClusterStateMachine.checkLeaseTerms(
+                                        clusterTerms, settings.leaseTerms()));
         if (leaseTermsMismatch.isPresent()) {
             return leaseTermsMismatch;
         }

@@ -77,9 +77,13 @@ final class ProcessExit {
                         Thread.ofPlatform()
                                 .name("last-words")
                                 .unstarted(() -> {
-                                    termination.handle((_, _) -> true)
+                                    termination
+                                            .handle((_, _) -> true)
                                             .toCompletableFuture()
-                                            .completeOnTimeout(false, TERMINATION_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                                            .completeOnTimeout(
+                                                    false,
+                                                    TERMINATION_TIMEOUT_SECONDS,
+                                                    TimeUnit.SECONDS)
                                             .join();
                                     synchronized (FLUSH_LOCK) {
                                         flushLog();

@@ -1,23 +1,23 @@
 package dev.belay.node;
 
-import dev.belay.cluster.version.BuildVersion;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.liveness.VoterShutdownDelay;
-import dev.belay.cluster.lease.LeaseAuthority;
-import dev.belay.cluster.lease.LeaseRenewer;
-import dev.belay.cluster.liveness.FallbackLeaseAuthority;
-import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
-import dev.belay.cluster.liveness.ApiExposureTracker;
+import dev.belay.cluster.PartitionWorkload;
 import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.ReconnectingServers;
+import dev.belay.cluster.lease.LeaseAuthority;
+import dev.belay.cluster.lease.LeaseRenewer;
+import dev.belay.cluster.liveness.ApiExposureTracker;
+import dev.belay.cluster.liveness.FallbackLeaseAuthority;
+import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.liveness.PeerClockMonitor;
-import dev.belay.cluster.PartitionWorkload;
-import dev.belay.config.NodeStartupException;
+import dev.belay.cluster.liveness.VoterShutdownDelay;
+import dev.belay.cluster.version.BuildVersion;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
+import dev.belay.config.NodeStartupException;
 import dev.belay.decision.server.ServerState;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.StatusSources;
@@ -32,17 +32,17 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
 import dev.belay.node.NodeGuardian.ServerComponents;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.HostPauseDetector;
 import dev.belay.os.PeriodicTask;
-import dev.belay.os.Await;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.kryo.VersionSetup;
 import dev.belay.persistence.raft.JournalExtension;
-import dev.belay.persistence.raft.voter.JournalSettings;
-import dev.belay.persistence.raft.voter.JournalSettings.BootstrapMode;
 import dev.belay.persistence.raft.JournalSetup;
 import dev.belay.persistence.raft.RaftJournal;
+import dev.belay.persistence.raft.voter.JournalSettings;
+import dev.belay.persistence.raft.voter.JournalSettings.BootstrapMode;
 import dev.belay.qemu.host.KvmCheck;
 import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.ServerInspector;
@@ -80,8 +80,10 @@ import org.slf4j.LoggerFactory;
 public final class RunningNode {
     private static final Logger LOG = LoggerFactory.getLogger(RunningNode.class);
     private static final int EXIT_JOURNAL_STOPPED = 3;
+
     /** The node has lost its Raft data or was removed, so an operator must intervene. */
     private static final int EXIT_CANNOT_REJOIN = 4;
+
     private static final int EXIT_RESTART = 5;
 
     /**
@@ -110,8 +112,9 @@ public final class RunningNode {
 
     /**
      * Starts the node.
+     *
      * @param machineFactory creates the host facilities; called only on a server, before the
-     * journal starts
+     *     journal starts
      */
     public static RunningNode start(
             NodeSettings settings, Function<NodeSettings, Machine> machineFactory) {
@@ -127,18 +130,29 @@ public final class RunningNode {
         // The journal is slow to start, and the lease of the running VMs could expire in the
         // meantime. The lease is therefore renewed through other nodes until the local journal is
         // up.
-        var leaseAuthority = new FallbackLeaseAuthority(settings.nodeDirectory(), settings.livenessPorts().node());
+        var leaseAuthority =
+                new FallbackLeaseAuthority(
+                        settings.nodeDirectory(), settings.livenessPorts().node());
         var serverComponents =
                 settings.self().role() == Role.SERVER
-                        ? Optional.of(startServerComponents(settings, leaseAuthority, machineFactory.apply(settings)))
+                        ? Optional.of(
+                                startServerComponents(
+                                        settings, leaseAuthority, machineFactory.apply(settings)))
                         : Optional.<ServerComponents>empty();
         var disarmCountdown = new DisarmCountdown();
-        var livenessPort = openLivenessPort(settings, serverComponents.map(ServerComponents::leaseRenewer), disarmCountdown);
-        serverComponents.ifPresent(components -> livenessPort.setQemuBuilds(components.hypervisor().inspector().qemuBuilds()));
+        var livenessPort =
+                openLivenessPort(
+                        settings,
+                        serverComponents.map(ServerComponents::leaseRenewer),
+                        disarmCountdown);
+        serverComponents.ifPresent(components ->
+                livenessPort.setQemuBuilds(components.hypervisor().inspector().qemuBuilds()));
         var endpoint = settings.endpoint();
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
-        var journal = startJournal(settings, () -> serverComponents.ifPresent(RunningNode::invalidateDisks));
+        var journal =
+                startJournal(
+                        settings, () -> serverComponents.ifPresent(RunningNode::invalidateDisks));
         // Do this after starting the journal, because Ratis (the Raft library) installs its own
         // handler, which ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
@@ -146,7 +160,9 @@ public final class RunningNode {
         livenessPort.setLeaseAuthority(journal);
         livenessPort.setApiOpenToAll(endpoint.isOpenToAll());
         livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
-        var node = startActors(settings, journal, serverComponents, disarmCountdown, livenessPort, tunnel);
+        var node =
+                startActors(
+                        settings, journal, serverComponents, disarmCountdown, livenessPort, tunnel);
         ProcessExit.flushLogAfter(node.system.getWhenTerminated());
         livenessPort.setRemovalListener(
                 uid -> QuickSplitBrainResolver.onRemoved(Adapter.toClassic(node.system), uid));
@@ -159,11 +175,16 @@ public final class RunningNode {
 
     private static void recordClusterVersion(NodeSettings settings, int version) {
         DataDirectory.recordRequiredVersion(
-                settings.dataDir(), settings.self().name().value(), version, BuildVersion.current().release());
+                settings.dataDir(),
+                settings.self().name().value(),
+                version,
+                BuildVersion.current().release());
     }
 
     private static LivenessPort openLivenessPort(
-            NodeSettings settings, Optional<LeaseRenewer> leaseRenewer, DisarmCountdown disarmCountdown) {
+            NodeSettings settings,
+            Optional<LeaseRenewer> leaseRenewer,
+            DisarmCountdown disarmCountdown) {
         var name = settings.self().name();
         var runId = Long.toString(ProcessHandle.current().pid());
         int port = settings.livenessPorts().node();
@@ -175,7 +196,9 @@ public final class RunningNode {
                             new LivenessPort.StatusReply(
                                     name,
                                     runId,
-                                    leaseRenewer.map(LeaseRenewer::heldIncarnation).orElse(Incarnation.NONE),
+                                    leaseRenewer
+                                            .map(LeaseRenewer::heldIncarnation)
+                                            .orElse(Incarnation.NONE),
                                     leaseRenewer.map(LeaseRenewer::remainingMillis).orElse(0L)),
                     disarmCountdown);
         } catch (IOException e) {
@@ -250,8 +273,13 @@ public final class RunningNode {
             voters.put(raftId, settings.self().address() + ":" + port);
         }
         return JournalSettings.of(
-                        raftId.isEmpty() ? settings.self().name().value() : raftId, voters, directory)
-                .withBootstrapMode(savedMembers.get().isFounding() ? BootstrapMode.CREATE : BootstrapMode.JOIN);
+                        raftId.isEmpty() ? settings.self().name().value() : raftId,
+                        voters,
+                        directory)
+                .withBootstrapMode(
+                        savedMembers.get().isFounding()
+                                ? BootstrapMode.CREATE
+                                : BootstrapMode.JOIN);
     }
 
     private static void logIfKvmIsMissing(NodeSettings settings) {
@@ -271,7 +299,8 @@ public final class RunningNode {
         Thread.ofVirtual()
                 .name("hypervisor-problems")
                 .start(() ->
-                        inspector.problems()
+                        inspector
+                                .problems()
                                 .forEach(problem ->
                                         LOG.warn("this server cannot run VMs: {}", problem)));
     }
@@ -302,15 +331,26 @@ public final class RunningNode {
             hypervisor.replicas().pauseAll();
         });
         return new ServerComponents(
-                hypervisor, existingReplicas, leaseRenewer, incarnationFile, epochFloors, machine.uplinks().get(), machine.bulkQueue());
+                hypervisor,
+                existingReplicas,
+                leaseRenewer,
+                incarnationFile,
+                epochFloors,
+                machine.uplinks().get(),
+                machine.bulkQueue());
     }
 
-    private static Incarnation incarnationToRenew(NodeSettings settings, IncarnationFile incarnationFile) {
+    private static Incarnation incarnationToRenew(
+            NodeSettings settings, IncarnationFile incarnationFile) {
         var incarnation =
-                incarnationFile.read()
+                incarnationFile
+                        .read()
                         .map(saved -> saved.renewableIncarnation(settings.bootId()))
                         .orElse(Incarnation.NONE);
-        var previousLeaseTerms = incarnationFile.conflictingLeaseTerms().filter(_ -> !incarnation.equals(Incarnation.NONE));
+        var previousLeaseTerms =
+                incarnationFile
+                        .conflictingLeaseTerms()
+                        .filter(_ -> !incarnation.equals(Incarnation.NONE));
         if (previousLeaseTerms.isPresent() && !settings.shouldChangeLeaseTerms()) {
             throw new NodeStartupException(
                     "This server's lease settings changed from %s to { %s }, so other nodes might not wait long enough for its lease to expire. Nothing was started. Restore the old values (duration/renew-interval/margin) in belay.lease. To change them cluster-wide, see %s"
@@ -341,7 +381,9 @@ public final class RunningNode {
         var feed = new DeferredJournalFeed();
         var retryingFeed = new StartupRetryingFeed(feed, FEED_RETRY_DELAY);
         var model = new ClusterModel(retryingFeed, disarmCountdown);
-        var peerClocks = new PeerClockMonitor(settings.nodeDirectory(), settings.livenessPorts().node(), disarmCountdown);
+        var peerClocks =
+                new PeerClockMonitor(
+                        settings.nodeDirectory(), settings.livenessPorts().node(), disarmCountdown);
         taskRunner.accept(peerClocks.task());
         var apiExposure =
                 new ApiExposureTracker(
@@ -364,7 +406,13 @@ public final class RunningNode {
                         new FenceAgentReport(settings.dataDir()));
         var system =
                 ActorSystem.create(
-                        NodeGuardian.create(settings, model, agentProgram, disarmCountdown, serverComponents, actorsStarted),
+                        NodeGuardian.create(
+                                settings,
+                                model,
+                                agentProgram,
+                                disarmCountdown,
+                                serverComponents,
+                                actorsStarted),
                         "belay",
                         ActorSystemSetup.create(
                                 BootstrapSetup.create(settings.pekkoConfig()),
@@ -372,7 +420,10 @@ public final class RunningNode {
                                 KryoSerializer.setup(),
                                 new VersionSetup(journal::version),
                                 new ReconnectingServers(),
-                                new PartitionWorkload(settings.nodeDirectory(), model, journal::hasQuorumContact)));
+                                new PartitionWorkload(
+                                        settings.nodeDirectory(),
+                                        model,
+                                        journal::hasQuorumContact)));
         Runnable restart = () -> exitForRestart(settings, serverComponents);
         restartWhenDowned(system, restart);
         feed.setDelegate(JournalExtension.get(system).feed());
@@ -386,7 +437,8 @@ public final class RunningNode {
                         journal::hasQuorumContact,
                         restart);
         joiner.start();
-        var startup = new StartupProgress(joiner::isMember, journal::readNewestOffset, model::hasRead);
+        var startup =
+                new StartupProgress(joiner::isMember, journal::readNewestOffset, model::hasRead);
         startup.start();
         var actors = actorsStarted.join();
         var wiring = actors.wiring();
@@ -395,7 +447,8 @@ public final class RunningNode {
                     new PeriodicTask(
                             "leader-placing",
                             "check Raft leader placement",
-                            new LeaderTransferTask(settings.nodeDirectory(), model, journal)::poll));
+                            new LeaderTransferTask(settings.nodeDirectory(), model, journal)
+                                    ::poll));
         }
         var activator =
                 new VmEntityActivator(
@@ -403,7 +456,9 @@ public final class RunningNode {
                         () -> model.activeVms().values(),
                         vm -> wiring.coordinatedVms().contains(vm),
                         wiring::activateEntity);
-        taskRunner.accept(new PeriodicTask("decider-watch", "start VM coordinators", activator::activateEntities));
+        taskRunner.accept(
+                new PeriodicTask(
+                        "decider-watch", "start VM coordinators", activator::activateEntities));
         var voterDelay =
                 new VoterShutdownDelay(
                         settings.nodeDirectory(),
@@ -445,7 +500,8 @@ public final class RunningNode {
                         apiExposure,
                         agentMonitor,
                         statusSources);
-        var admin = new AdminClient(system, actors.admin(), status, VmNameRegistry.of(model, journal));
+        var admin =
+                new AdminClient(system, actors.admin(), status, VmNameRegistry.of(model, journal));
         var nodeContext =
                 new NodeContext(
                         settings,
@@ -519,12 +575,15 @@ public final class RunningNode {
                 });
     }
 
-    private static void exitForRestart(NodeSettings settings, Optional<ServerComponents> serverComponents) {
+    private static void exitForRestart(
+            NodeSettings settings, Optional<ServerComponents> serverComponents) {
         serverComponents.ifPresent(components -> {
-            components.hypervisor()
+            components
+                    .hypervisor()
                     .pairs()
                     .extendForNodeRestart(
-                            components.leaseRenewer().heldIncarnation(), LeaseTerms.NODE_RESTART_GRACE.minus(settings.leaseDuration()));
+                            components.leaseRenewer().heldIncarnation(),
+                            LeaseTerms.NODE_RESTART_GRACE.minus(settings.leaseDuration()));
             // Wait for one more renewal, so that the VMs can run for a full lease duration while
             // the process restarts.
             components.leaseRenewer().awaitGrant(FINAL_RENEWAL_TIMEOUT);

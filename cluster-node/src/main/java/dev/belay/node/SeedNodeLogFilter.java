@@ -13,6 +13,8 @@ public final class SeedNodeLogFilter extends Filter<ILoggingEvent> {
 
     @Override
     public FilterReply decide(ILoggingEvent event) {
-        return event.getFormattedMessage().contains(SUPPRESSED_MESSAGE) ? FilterReply.DENY : FilterReply.NEUTRAL;
+        return event.getFormattedMessage().contains(SUPPRESSED_MESSAGE)
+                ? FilterReply.DENY
+                : FilterReply.NEUTRAL;
     }
 }

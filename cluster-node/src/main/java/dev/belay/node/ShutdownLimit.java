@@ -9,6 +9,7 @@ import java.util.regex.Pattern;
 /**
  * How long systemd waits for the node to stop during a machine shutdown. The limit is assumed to be
  * at least four minutes.
+ *
  * @param extraTime how much longer than four minutes systemd waits
  */
 record ShutdownLimit(Duration extraTime) {
@@ -53,14 +54,19 @@ record ShutdownLimit(Duration extraTime) {
                         .min()
                         .orElse(0);
         return new ShutdownLimit(
-                Duration.ofSeconds(Math.clamp(shortestSeconds, MIN_LIMIT.toSeconds(), MAX_LIMIT.toSeconds()))
+                Duration.ofSeconds(
+                                Math.clamp(
+                                        shortestSeconds,
+                                        MIN_LIMIT.toSeconds(),
+                                        MAX_LIMIT.toSeconds()))
                         .minus(MIN_LIMIT));
     }
 
     private static long parseSeconds(String span) {
         return span.equals("infinity")
                 ? Long.MAX_VALUE
-                : TIME_COMPONENT.matcher(span)
+                : TIME_COMPONENT
+                        .matcher(span)
                         .results()
                         .mapToLong(component ->
                                 Long.parseLong(component.group(1))

@@ -24,10 +24,14 @@ final class StartupProgress implements AutoCloseable {
 
     /**
      * Creates the tracker.
+     *
      * @param latestOffset reads the offset of the latest event from a quorum
      * @param hasReadUpTo tests whether this node has read all events up to an offset
      */
-    StartupProgress(BooleanSupplier isMember, Supplier<CompletionStage<Long>> latestOffset, LongPredicate hasReadUpTo) {
+    StartupProgress(
+            BooleanSupplier isMember,
+            Supplier<CompletionStage<Long>> latestOffset,
+            LongPredicate hasReadUpTo) {
         this.isMember = isMember;
         this.latestOffset = latestOffset;
         this.hasReadUpTo = hasReadUpTo;

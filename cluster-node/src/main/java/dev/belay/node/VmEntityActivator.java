@@ -14,8 +14,9 @@ import java.util.function.Supplier;
  * Ensures that every active VM has a running entity, the sharded actor that makes the VM's
  * decisions. After its node fails, an entity restarts only when it receives a message. The Raft
  * leader therefore sends messages to the entities periodically. Stopped VMs need no entity.
+ *
  * @param isEntityLocal tests whether a VM's entity runs on this node. There is no such test for
- * other nodes, so their entities always get a message.
+ *     other nodes, so their entities always get a message.
  * @param activate starts a VM's entity; has no effect if the entity is already running
  */
 record VmEntityActivator(

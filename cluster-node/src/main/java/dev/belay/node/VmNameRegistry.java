@@ -15,10 +15,12 @@ import org.apache.pekko.persistence.typed.PersistenceId;
  * Checks whether a VM with a given name has ever existed. Callers check this before they send a
  * message to the VM's sharded entity. Otherwise a mistyped name would start an entity, and might
  * allocate a shard that is never released.
+ *
  * @param isKnownLocally tests whether the local read model has the VM
  * @param isInJournal tests whether the Raft log has any event for the VM; needs a quorum
  */
-record VmNameRegistry(Predicate<VmName> isKnownLocally, Function<VmName, CompletionStage<Boolean>> isInJournal) {
+record VmNameRegistry(
+        Predicate<VmName> isKnownLocally, Function<VmName, CompletionStage<Boolean>> isInJournal) {
     static VmNameRegistry of(ClusterModel model, RaftJournal journal) {
         return new VmNameRegistry(
                 vm -> !model.vm(vm).equals(VmEventHandler.INITIAL_STATE),
@@ -31,6 +33,8 @@ record VmNameRegistry(Predicate<VmName> isKnownLocally, Function<VmName, Complet
      * quorum.
      */
     CompletionStage<Boolean> contains(VmName vm) {
-        return isKnownLocally.test(vm) ? CompletableFuture.completedFuture(true) : isInJournal.apply(vm);
+        return isKnownLocally.test(vm)
+                ? CompletableFuture.completedFuture(true)
+                : isInJournal.apply(vm);
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.node;
 
-import dev.belay.cluster.CoordinatorAllocationStrategy.EntityInfo;
 import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.CoordinatorAllocationStrategy.EntityInfo;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.server.ServerState;
@@ -36,7 +36,8 @@ final class VmShardExtractor
     private final ClusterModel model;
     private final boolean hasStaticWitness;
 
-    VmShardExtractor(NodeDirectory nodeDirectory, ClusterModel model, boolean hasDynamicMembership) {
+    VmShardExtractor(
+            NodeDirectory nodeDirectory, ClusterModel model, boolean hasDynamicMembership) {
         this.model = model;
         this.hasStaticWitness =
                 !hasDynamicMembership
@@ -66,7 +67,8 @@ final class VmShardExtractor
                 ? new EntityInfo(
                         List.of(),
                         model.activeVms().values().stream()
-                                .filter(vm -> shardId(vm.vm().spec().name().value()).equals(shardId))
+                                .filter(vm ->
+                                        shardId(vm.vm().spec().name().value()).equals(shardId))
                                 .noneMatch(this::isInBriefTransition))
                 : singleVmInfo(model.vm(new VmName(shardId)));
     }
@@ -79,7 +81,9 @@ final class VmShardExtractor
         return switch (state) {
             case VmState.Placing _, VmState.Starting _, VmState.GoingSolo _ -> true;
             case VmState.FailingOver failingOver ->
-                    model.server(failingOver.lostReplica().server()).filter(VmShardExtractor::isAwaitingFencing).isPresent();
+                    model.server(failingOver.lostReplica().server())
+                            .filter(VmShardExtractor::isAwaitingFencing)
+                            .isPresent();
             default -> false;
         };
     }
@@ -97,7 +101,9 @@ final class VmShardExtractor
                         || (state instanceof VmState.Lockstep pair
                                 && pair.vm().failover().isEmpty());
         return new EntityInfo(
-                Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream())
+                Stream.concat(
+                                RunRights.current(state).stream(),
+                                RunRights.secondary(state).stream())
                         .map(RunRight::server)
                         .toList(),
                 isSettled);

@@ -1,9 +1,9 @@
 package dev.belay.node;
 
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.version.ClusterVersion;
-import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.liveness.ServerFailureDetector;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerAction;
@@ -19,13 +19,13 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.PairHeartbeats;
-import dev.belay.server.UplinkFailoverActor;
 import dev.belay.server.DrillActor;
 import dev.belay.server.FenceAgent;
 import dev.belay.server.LegacyPairMessages;
 import dev.belay.server.ServerEntity;
-import dev.belay.server.ServerNode;
 import dev.belay.server.ServerEntityEnvironment;
+import dev.belay.server.ServerNode;
+import dev.belay.server.UplinkFailoverActor;
 import dev.belay.vm.VmEntity;
 import dev.belay.vm.VmEntityEnvironment;
 import java.time.Duration;
@@ -70,7 +70,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private volatile CachedCandidates cachedCandidates = new CachedCandidates(-1, List.of());
 
     /** The cache entry is valid until the model's change count increases. */
-    private record CachedCandidates(long changeCount, List<FailoverCandidates.Candidate> candidates) {}
+    private record CachedCandidates(
+            long changeCount, List<FailoverCandidates.Candidate> candidates) {}
 
     Wiring(
             ActorSystem<?> system,
@@ -134,14 +135,18 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposedTerms, boolean requestsChange) {
+    public CompletionStage<LeaseTerms> proposeLeaseTerms(
+            LeaseTerms proposedTerms, boolean requestsChange) {
         if (model.cluster().leaseTerms().filter(proposedTerms::equals).isPresent()) {
             return CompletableFuture.completedFuture(proposedTerms);
         }
         return ClusterSharding.get(system)
                 .entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
                 .<ClusterEntity.LeaseTermsAgreed>ask(
-                        replyTo -> new ClusterEntity.ProposeLeaseTerms(proposedTerms, requestsChange, replyTo), ASK_TIMEOUT)
+                        replyTo ->
+                                new ClusterEntity.ProposeLeaseTerms(
+                                        proposedTerms, requestsChange, replyTo),
+                        ASK_TIMEOUT)
                 .thenApply(ClusterEntity.LeaseTermsAgreed::terms);
     }
 
@@ -197,7 +202,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
 
     @Override
     public boolean hostsLockstepReplicas(ServerName server) {
-        return model.activeVms().values().stream().anyMatch(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
+        return model.activeVms().values().stream()
+                .anyMatch(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
     }
 
     @Override
@@ -206,7 +212,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public void subscribe(ServerName server, ActorRef<ServerFailureDetector.Notification> listener) {
+    public void subscribe(
+            ServerName server, ActorRef<ServerFailureDetector.Notification> listener) {
         failureDetector.tell(new ServerFailureDetector.Subscribe(server, listener));
     }
 
@@ -218,9 +225,11 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
             case VmAction.Release(var server, var upTo) ->
                     tellServerEntity(server, new ServerInput.Release(vm, upTo));
             case VmAction.CheckIncarnation(var server, var incarnation) ->
-                    tellServerEntity(server, new ServerInput.QueryIncarnationStatus(vm, incarnation));
+                    tellServerEntity(
+                            server, new ServerInput.QueryIncarnationStatus(vm, incarnation));
             case VmAction.ReplicaCommand command ->
-                    tellServer(command.runRight().server(), new ServerNode.ForwardToReplica(command));
+                    tellServer(
+                            command.runRight().server(), new ServerNode.ForwardToReplica(command));
             case VmAction.ScheduleBackOffEnd _,
                     VmAction.ScheduleVouchExpiry _,
                     VmAction.ScheduleStabilized _,
@@ -284,7 +293,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         nodeDirectory
                 .node(server)
                 .ifPresent(node ->
-                        this.<UplinkFailoverActor.Message>resolveActor(node, UplinkFailoverActor.ACTOR_NAME)
+                        this.<UplinkFailoverActor.Message>resolveActor(
+                                        node, UplinkFailoverActor.ACTOR_NAME)
                                 .tell(message));
     }
 
@@ -320,7 +330,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         long changeCount = model.changeCount();
         if (cachedCandidates.changeCount() != changeCount) {
             cachedCandidates =
-                    new CachedCandidates(changeCount, FailoverCandidates.of(self(), model.vms().values()));
+                    new CachedCandidates(
+                            changeCount, FailoverCandidates.of(self(), model.vms().values()));
         }
         return cachedCandidates.candidates();
     }
@@ -350,7 +361,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
             }
 
             private ActorRef<DrillActor.Message> drillActor(ServerName server) {
-                return resolveActor(nodeDirectory.node(server).orElseThrow(), DrillActor.ACTOR_NAME);
+                return resolveActor(
+                        nodeDirectory.node(server).orElseThrow(), DrillActor.ACTOR_NAME);
             }
         };
     }

@@ -61,7 +61,8 @@ final class AcceleratorSelector {
                     settings.runDir()
                             .resolve(
                                     "kvm-works-"
-                                            + Sha256.hex(HostBoot.currentId() + build).substring(0, 12));
+                                            + Sha256.hex(HostBoot.currentId() + build)
+                                                    .substring(0, 12));
             if (Files.exists(successMarker)) {
                 return Optional.empty();
             }

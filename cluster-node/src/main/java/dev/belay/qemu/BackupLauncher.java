@@ -76,7 +76,8 @@ final class BackupLauncher {
         if (!parameters.directory().startsWith(BackupParameters.DEFAULT_SNAPSHOT_DIRECTORY + "/")) {
             return job;
         }
-        var directory = context.settings().disksDir().toAbsolutePath().resolve(parameters.directory());
+        var directory =
+                context.settings().disksDir().toAbsolutePath().resolve(parameters.directory());
         try {
             Files.createDirectories(directory.resolveSibling(""));
         } catch (IOException e) {
@@ -84,7 +85,10 @@ final class BackupLauncher {
         }
         return new BackupJob(
                 new BackupParameters(
-                        directory.toString(), parameters.specification(), parameters.keep(), parameters.protectedDirectories()),
+                        directory.toString(),
+                        parameters.specification(),
+                        parameters.keep(),
+                        parameters.protectedDirectories()),
                 job.disks(),
                 job.history());
     }
@@ -110,8 +114,10 @@ final class BackupLauncher {
                         job,
                         () ->
                                 switch (job.disks()) {
-                                    case BackupJob.InUse(var runRight) -> snapshotSource(runRight, releaseDisks);
-                                    case BackupJob.Offline disks -> offlineSource(disks, releaseDisks);
+                                    case BackupJob.InUse(var runRight) ->
+                                            snapshotSource(runRight, releaseDisks);
+                                    case BackupJob.Offline disks ->
+                                            offlineSource(disks, releaseDisks);
                                 },
                         context.bulkQueue(),
                         context.backups().guard(),
@@ -132,10 +138,14 @@ final class BackupLauncher {
                     throw new HypervisorException(reason, false);
                 });
         return new SnapshotSource(
-                context.settings(), replica, action -> snapshotOnWorkQueue(runRight, action), releaseDisks);
+                context.settings(),
+                replica,
+                action -> snapshotOnWorkQueue(runRight, action),
+                releaseDisks);
     }
 
-    private BackupSource offlineSource(BackupJob.Offline disks, Runnable releaseDisks) throws IOException {
+    private BackupSource offlineSource(BackupJob.Offline disks, Runnable releaseDisks)
+            throws IOException {
         var source = new AtomicReference<BackupSource>();
         var _ =
                 context.workQueue()
@@ -146,16 +156,20 @@ final class BackupLauncher {
                                     if (context.replicas().all().stream()
                                             .noneMatch(replica ->
                                                     replica.runRight().vm().equals(disks.vm())
-                                                            && replica.isRunningOrExitUnreported())) {
+                                                            && replica
+                                                                    .isRunningOrExitUnreported())) {
                                         source.set(
                                                 new OfflineSource(
                                                         context.diskCopies()
-                                                                .offlineFiles(disks.spec(), disks.diskHistory()),
+                                                                .offlineFiles(
+                                                                        disks.spec(),
+                                                                        disks.diskHistory()),
                                                         disks.spec().priority(),
                                                         releaseDisks));
                                     }
                                 });
-        return Optional.ofNullable(source.get()).orElseThrow(() -> startingOrStoppingError(disks.vm()));
+        return Optional.ofNullable(source.get())
+                .orElseThrow(() -> startingOrStoppingError(disks.vm()));
     }
 
     private static HypervisorException startingOrStoppingError(VmName vm) {

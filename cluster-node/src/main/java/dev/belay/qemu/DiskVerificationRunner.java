@@ -1,14 +1,14 @@
 package dev.belay.qemu;
 
 import dev.belay.decision.status.Concern;
-import dev.belay.job.ProgressLine;
-import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.RunRight;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
-import dev.belay.qemu.pair.DiskVerification;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.pair.ChecksumProvider;
+import dev.belay.qemu.pair.DiskVerification;
 import dev.belay.qemu.pair.PairMember;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
@@ -73,7 +73,8 @@ final class DiskVerificationRunner {
         return context.replicas().all().stream()
                 .flatMap(replica -> pairs.find(replica.runRight()).stream())
                 .filter(DiskVerification::hasDifferences)
-                .map(member -> differenceConcern(member.replica().runRight(), member.state().peer()))
+                .map(member ->
+                        differenceConcern(member.replica().runRight(), member.state().peer()))
                 .toList();
     }
 
@@ -111,19 +112,25 @@ final class DiskVerificationRunner {
                 !job.isCanceled()
                         && Await.until(
                                 LOSS_DETECTION_TIMEOUT,
-                                () -> !member.replica().isRunning() || !member.writesToBothCopies());
+                                () ->
+                                        !member.replica().isRunning()
+                                                || !member.writesToBothCopies());
         return replicationWasInterrupted
                 ? "replication was interrupted, because the VM was powered off, failed over or lost a disk copy. Try again when the VM is protected"
                 : String.valueOf(failure.getMessage());
     }
 
-    private Map<String, Object> verify(PairMember member, boolean repair, ProgressJob job) throws IOException {
+    private Map<String, Object> verify(PairMember member, boolean repair, ProgressJob job)
+            throws IOException {
         var runRight = member.replica().runRight();
         var verification = new DiskVerification(context.settings(), member, job::isCanceled);
         var differingBytesByDisk = verification.compare(context.bulkQueue(), job.reporter());
         boolean copiesDiffer = differingBytesByDisk.values().stream().anyMatch(count -> count > 0);
         if (copiesDiffer) {
-            log.warn("The disk copies of {} differ. Bytes per disk: {}", runRight.vm(), differingBytesByDisk);
+            log.warn(
+                    "The disk copies of {} differ. Bytes per disk: {}",
+                    runRight.vm(),
+                    differingBytesByDisk);
         }
         if (copiesDiffer && repair) {
             context.workQueue().runStepExclusively(runRight.vm(), verification::markPeerOutdated);
@@ -147,8 +154,12 @@ final class DiskVerificationRunner {
 
     private boolean awaitResync(PairMember previousMember, ProgressJob job) {
         var idleSince = TimeMark.now();
-        while (!job.isCanceled() && previousMember.replica().isRunning() && Await.sleepMillis(100)) {
-            var newMember = pairs.find(previousMember.replica().runRight()).filter(member -> member != previousMember);
+        while (!job.isCanceled()
+                && previousMember.replica().isRunning()
+                && Await.sleepMillis(100)) {
+            var newMember =
+                    pairs.find(previousMember.replica().runRight())
+                            .filter(member -> member != previousMember);
             if (newMember.filter(PairMember::writesToBothCopies).isPresent()) {
                 return true;
             }

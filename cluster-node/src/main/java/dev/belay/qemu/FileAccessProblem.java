@@ -25,6 +25,7 @@ final class FileAccessProblem {
 
     /**
      * Returns the problem, or empty if the file is readable.
+     *
      * @param description the opening words of the message, such as "The file"
      */
     static Optional<String> of(String description, Path file) {
@@ -49,12 +50,16 @@ final class FileAccessProblem {
                 ? Optional.empty()
                 : Optional.of(
                         "%s is not readable by this node: it is owned by %s. Grant read access: chmod a+r %s. In a container, you can add the DAC_OVERRIDE capability instead."
-                                .formatted(subject, describeOwner(file), Tool.shellQuote(file.toString())));
+                                .formatted(
+                                        subject,
+                                        describeOwner(file),
+                                        Tool.shellQuote(file.toString())));
     }
 
     private static boolean isBlockDevice(Path file) {
         try {
-            return ((Integer) Files.getAttribute(file, "unix:mode") & FILE_TYPE_MASK) == BLOCK_DEVICE_TYPE;
+            return ((Integer) Files.getAttribute(file, "unix:mode") & FILE_TYPE_MASK)
+                    == BLOCK_DEVICE_TYPE;
         } catch (IOException e) {
             return false;
         }
@@ -69,7 +74,9 @@ final class FileAccessProblem {
         if (inaccessibleAncestor.isPresent()) {
             return " is not accessible to this node: %s is owned by %s. Grant access: chmod a+x %s"
                     .formatted(
-                            inaccessibleAncestor.get(), describeOwner(inaccessibleAncestor.get()), Tool.shellQuote(inaccessibleAncestor.get().toString()));
+                            inaccessibleAncestor.get(),
+                            describeOwner(inaccessibleAncestor.get()),
+                            Tool.shellQuote(inaccessibleAncestor.get().toString()));
         }
         if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
             return " is a symlink to %s, which does not exist on this server."

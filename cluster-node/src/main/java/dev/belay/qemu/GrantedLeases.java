@@ -36,6 +36,7 @@ final class GrantedLeases {
 
     /**
      * Records a lease grant.
+     *
      * @param deadline in nanoseconds on CLOCK_BOOTTIME
      * @return false if the incarnation has ended
      */
@@ -57,7 +58,8 @@ final class GrantedLeases {
      * is about to expire.
      */
     long requireValid(RunRight runRight) {
-        var deadline = hasEnded(runRight.incarnation()) ? null : deadlines.get(runRight.incarnation());
+        var deadline =
+                hasEnded(runRight.incarnation()) ? null : deadlines.get(runRight.incarnation());
         if (deadline == null || deadline - BootClock.nanos() < 2 * watchdogKillBudget.toNanos()) {
             throw new HypervisorException(
                     runRight

@@ -15,6 +15,7 @@ import java.util.function.IntSupplier;
 
 /**
  * Holds the services and state shared by the components of one {@link QemuHypervisor}.
+ *
  * @param vmsInVerification the VMs whose disks are being compared with their mirrors
  */
 record HypervisorContext(
@@ -36,7 +37,8 @@ record HypervisorContext(
         LocalImageStore images,
         Confinement confinement,
         IntSupplier clusterVersion) {
-    static HypervisorContext of(QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
+    static HypervisorContext of(
+            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
         var tapNames = TapNames.of(settings);
         var packetFilter = new PacketFilter(tapNames.table(), settings.killBudget());
         var diskCopies = new DiskCopyFiles(settings);
@@ -58,7 +60,8 @@ record HypervisorContext(
                 new QemuInstallations(configuredInstallation, peerBuilds, replicas, clusterVersion),
                 ConcurrentHashMap.newKeySet(),
                 ConcurrentHashMap.newKeySet(),
-                new LocalBackupStore(StartupCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
+                new LocalBackupStore(
+                        StartupCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
                 new LocalImageStore(settings, bulkQueue),
                 new Confinement(settings, clusterVersion),
                 clusterVersion);

@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.spec.Firmware;
@@ -69,9 +69,10 @@ final class ImageFileImport {
     /**
      * Runs the import and blocks until it has succeeded or been cleaned up. Errors are thrown until
      * {@code onStarted} is called, and are reported through the job afterward.
+     *
      * @param onStarted receives the job once the file has passed the initial checks
      * @param clientTimeout how long to wait for the client to read the job's progress. After that,
-     * the client has already received an error, so the import is aborted.
+     *     the client has already received an error, so the import is aborted.
      */
     void run(Consumer<ProgressJob> onStarted, Duration clientTimeout)
             throws IOException, InterruptedException {
@@ -102,7 +103,8 @@ final class ImageFileImport {
                 throw new HypervisorException("Timed out waiting for the client.", false);
             }
             inspector.requireComplete(source, _ -> throwIfCanceled());
-            commitAndRegister(partialFile, source, waitInQueueAndWrite(source, neededBytes, partialFile));
+            commitAndRegister(
+                    partialFile, source, waitInQueueAndWrite(source, neededBytes, partialFile));
         } catch (IOException | RuntimeException e) {
             if (!hasStarted) {
                 throw e;
@@ -121,7 +123,8 @@ final class ImageFileImport {
         }
     }
 
-    private WrittenImage waitInQueueAndWrite(Source source, long neededBytes, Path partialFile) throws IOException {
+    private WrittenImage waitInQueueAndWrite(Source source, long neededBytes, Path partialFile)
+            throws IOException {
         try (var _ =
                 images.bulkQueue()
                         .enterIfLarge(
@@ -146,10 +149,15 @@ final class ImageFileImport {
         if (fromPercent == 0) {
             images.recheckFreeSpace(count); // Only the first phase writes.
         }
-        job.reporter().reportBytes(fromPercent + count.percent() * (toPercent - fromPercent) / 100, doneBytes, totalBytes);
+        job.reporter()
+                .reportBytes(
+                        fromPercent + count.percent() * (toPercent - fromPercent) / 100,
+                        doneBytes,
+                        totalBytes);
     }
 
-    private WrittenImage write(Source source, long neededBytes, Path partialFile) throws IOException {
+    private WrittenImage write(Source source, long neededBytes, Path partialFile)
+            throws IOException {
         if (source.iso()) {
             return copyIso(source, partialFile);
         }
@@ -161,14 +169,22 @@ final class ImageFileImport {
                         .with("-f", source.format(), "-O", "qcow2")
                         .with(file.toString(), partialFile.toString())
                         .toTool()
-                        .run(status -> reportProgress(0, CONVERSION_PERCENT, status.processedBytes(neededBytes), neededBytes));
+                        .run(status ->
+                                reportProgress(
+                                        0,
+                                        CONVERSION_PERCENT,
+                                        status.processedBytes(neededBytes),
+                                        neededBytes));
         if (!result.isSuccess()) {
             throw new HypervisorException(
                     "Cannot convert %s: %s"
                             .formatted(Tool.shellQuote(file.toString()), result.errorMessage()),
                     false);
         }
-        return WrittenImage.of(partialFile, progress -> reportProgress(CONVERSION_PERCENT, 100, progress.done(), progress.total()));
+        return WrittenImage.of(
+                partialFile,
+                progress ->
+                        reportProgress(CONVERSION_PERCENT, 100, progress.done(), progress.total()));
     }
 
     private WrittenImage copyIso(Source iso, Path partialFile) throws IOException {
@@ -195,7 +211,8 @@ final class ImageFileImport {
         }
     }
 
-    private void commitAndRegister(Path partialFile, Source source, WrittenImage written) throws IOException {
+    private void commitAndRegister(Path partialFile, Source source, WrittenImage written)
+            throws IOException {
         var image =
                 new ClusterImage(
                         name,

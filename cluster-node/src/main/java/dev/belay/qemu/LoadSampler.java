@@ -67,7 +67,8 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                 directory.getTotalSpace());
     }
 
-    private static LoadHistory.Counters serverCounters(Map<String, Traffic> trafficByDevice) throws IOException {
+    private static LoadHistory.Counters serverCounters(Map<String, Traffic> trafficByDevice)
+            throws IOException {
         var stat = Files.readAllLines(Path.of("/proc/stat"));
         var cpuTicks = parseNumbers(stat.getFirst().substring("cpu".length()));
         // Sum the user, nice, system, irq and softirq columns. Guest time is already included in
@@ -127,11 +128,14 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                     new LoadHistory.Counters(
                             replica.runRight().epoch().value(),
                             ticks / TICKS_PER_SECOND / manifest.spec().cpus(),
-                            parseBytes(Files.readAllLines(procDirectory.resolve("status")), "VmRSS:"),
-                            blockStats.valueStream()
+                            parseBytes(
+                                    Files.readAllLines(procDirectory.resolve("status")), "VmRSS:"),
+                            blockStats
+                                    .valueStream()
                                     .mapToLong(disk -> disk.at("/stats/rd_bytes").asLong())
                                     .sum(),
-                            blockStats.valueStream()
+                            blockStats
+                                    .valueStream()
                                     .mapToLong(disk -> disk.at("/stats/wr_bytes").asLong())
                                     .sum(),
                             tapTraffic.sent(),
@@ -148,7 +152,8 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
             int colon = line.indexOf(':');
             if (colon > 0) {
                 var counts = parseNumbers(line.substring(colon + 1));
-                trafficByDevice.put(line.substring(0, colon).strip(), new Traffic(counts[0], counts[8]));
+                trafficByDevice.put(
+                        line.substring(0, colon).strip(), new Traffic(counts[0], counts[8]));
             }
         }
         return trafficByDevice;

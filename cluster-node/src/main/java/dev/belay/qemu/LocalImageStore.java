@@ -11,7 +11,6 @@ import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
-import dev.belay.replica.ImageStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -279,7 +278,8 @@ final class LocalImageStore implements ImageJobs {
             if (ClusterImage.isReference(name) && !missingReasons.containsKey(name)) {
                 Files.createDirectories(archiveDirectory);
                 Files.move(file, archiveDirectory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-                log.info("Image {} from a previous cluster was moved to {}", name, archiveDirectory);
+                log.info(
+                        "Image {} from a previous cluster was moved to {}", name, archiveDirectory);
             }
         }
         DurableFile.force(paths.root());
@@ -303,7 +303,9 @@ final class LocalImageStore implements ImageJobs {
         long bytes = Files.size(file);
         if (bytes != image.bytes()) {
             // Keep the damaged file, in case no other server has a better copy.
-            var damagedFile = Files.move(file, Path.of(file + DAMAGED_SUFFIX), StandardCopyOption.ATOMIC_MOVE);
+            var damagedFile =
+                    Files.move(
+                            file, Path.of(file + DAMAGED_SUFFIX), StandardCopyOption.ATOMIC_MOVE);
             log.warn(
                     "{} has {} bytes instead of {}: fetching the image again",
                     damagedFile,
@@ -314,8 +316,8 @@ final class LocalImageStore implements ImageJobs {
     }
 
     @Override
-    public List<ClusterImage> reconcile(List<ClusterImage> images, Supplier<Set<String>> referencedImages)
-            throws IOException {
+    public List<ClusterImage> reconcile(
+            List<ClusterImage> images, Supplier<Set<String>> referencedImages) throws IOException {
         var missing = new ArrayList<ClusterImage>();
         var imagesByReference = new HashMap<String, ClusterImage>();
         for (var image : images) {
@@ -337,7 +339,8 @@ final class LocalImageStore implements ImageJobs {
         return missing;
     }
 
-    private void removeUnused(Set<String> registeredImages, Supplier<Set<String>> referencedImages) throws IOException {
+    private void removeUnused(Set<String> registeredImages, Supplier<Set<String>> referencedImages)
+            throws IOException {
         for (var file : files()) {
             var name = file.getFileName().toString();
             if (name.matches("[0-9a-f-]{36}" + Pattern.quote(PARTIAL_SUFFIX))) {

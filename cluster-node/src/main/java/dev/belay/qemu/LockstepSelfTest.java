@@ -1,9 +1,9 @@
 package dev.belay.qemu;
 
+import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
 import dev.belay.os.TimeMark;
-import dev.belay.os.Await;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
@@ -69,7 +69,11 @@ final class LockstepSelfTest {
     private volatile Optional<String> problem;
 
     LockstepSelfTest(
-            QemuSettings settings, QemuBuild build, String qemuVersion, String machineType, GuestCpu cpu) {
+            QemuSettings settings,
+            QemuBuild build,
+            String qemuVersion,
+            String machineType,
+            GuestCpu cpu) {
         this(
                 settings,
                 build,
@@ -201,7 +205,9 @@ final class LockstepSelfTest {
                         StandardOpenOption.READ,
                         StandardOpenOption.WRITE)) {
             // Closing the channel releases the lock.
-            awaitLock(() -> tryLockFile(channel), () -> describeLockOwner(channel, directory.resolve("lock")));
+            awaitLock(
+                    () -> tryLockFile(channel),
+                    () -> describeLockOwner(channel, directory.resolve("lock")));
             problem = Optional.of(runningMessage());
             if (Files.exists(markerFile(directory))) {
                 problem = Optional.empty();
@@ -217,7 +223,8 @@ final class LockstepSelfTest {
                         startTime.elapsed().toMillis());
                 // Write the marker before the trial is closed, so that a cleanup failure cannot
                 // affect the result.
-                DurableFile.write(markerFile(directory), Instant.now() + "\n" + describeEnvironment());
+                DurableFile.write(
+                        markerFile(directory), Instant.now() + "\n" + describeEnvironment());
             }
         } finally {
             IN_PROCESS_LOCK.unlock();
@@ -236,11 +243,15 @@ final class LockstepSelfTest {
                 problem =
                         Optional.of(
                                 "the lockstep self-test has not run yet on %s (QEMU %s): waiting for %s"
-                                        .formatted(settings.serverName(), qemuVersion, lockOwner.get()));
+                                        .formatted(
+                                                settings.serverName(),
+                                                qemuVersion,
+                                                lockOwner.get()));
                 log.warn("Lockstep is unavailable on this server: {}", problem.orElseThrow());
             }
             if (!Await.sleepMillis(POLL_MILLIS) || !isBuildStillInstalled()) {
-                throw new HypervisorException("canceled while waiting for " + lockOwner.get(), false);
+                throw new HypervisorException(
+                        "canceled while waiting for " + lockOwner.get(), false);
             }
         }
     }

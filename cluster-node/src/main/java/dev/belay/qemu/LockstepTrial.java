@@ -1,21 +1,21 @@
 package dev.belay.qemu;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.TimeMark;
-import dev.belay.os.Await;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.TapNames;
@@ -55,13 +55,15 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
 
     /**
      * Creates a trial.
+     *
      * @param machineType the configured machine type or alias
      */
     LockstepTrial(QemuSettings nodeSettings, String machineType) {
         directories = List.of(runDirectory(nodeSettings), dataDirectory(nodeSettings));
         primarySettings = hypervisorSettings(nodeSettings, machineType, "a");
         primaryHypervisor = new QemuHypervisor(primarySettings);
-        secondaryHypervisor = new QemuHypervisor(hypervisorSettings(nodeSettings, machineType, "b"));
+        secondaryHypervisor =
+                new QemuHypervisor(hypervisorSettings(nodeSettings, machineType, "b"));
     }
 
     private static Path runDirectory(QemuSettings nodeSettings) {
@@ -72,7 +74,8 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
         return nodeSettings.disksDir().resolve("trial");
     }
 
-    private static QemuSettings hypervisorSettings(QemuSettings nodeSettings, String machineType, String name) {
+    private static QemuSettings hypervisorSettings(
+            QemuSettings nodeSettings, String machineType, String name) {
         for (var attempt = 0; ; attempt++) {
             var settings =
                     new QemuSettings(
@@ -133,9 +136,14 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
         currentStep = "starting the secondary";
         var address =
                 await(
-                        secondaryHypervisor.pairs()
+                        secondaryHypervisor
+                                .pairs()
                                 .prepareSecondary(
-                                        secondary, primary, PairPurpose.LOCKSTEP, spec, DiskHistory.NONE),
+                                        secondary,
+                                        primary,
+                                        PairPurpose.LOCKSTEP,
+                                        spec,
+                                        DiskHistory.NONE),
                         deadline);
         currentStep = "establishing lockstep";
         await(primaryHypervisor.pairs().sync(primary, secondary, address, (_, _) -> {}), deadline);
@@ -147,7 +155,10 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                         () -> primaryHypervisor.checkpointCount(primary) >= REQUIRED_CHECKPOINTS);
         if (!checkpointsCompleted) {
             throw new HypervisorException(
-                    "only %d of %d completed".formatted(primaryHypervisor.checkpointCount(primary), REQUIRED_CHECKPOINTS),
+                    "only %d of %d completed"
+                            .formatted(
+                                    primaryHypervisor.checkpointCount(primary),
+                                    REQUIRED_CHECKPOINTS),
                     false);
         }
         currentStep = "failing over to the secondary";
@@ -157,7 +168,9 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                 .noneMatch(status ->
                         status.running() && status.pairRole() instanceof PairRole.Alone)) {
             throw new HypervisorException(
-                    "the secondary is not running: " + secondaryHypervisor.replicas().runningReplicas(), false);
+                    "the secondary is not running: "
+                            + secondaryHypervisor.replicas().runningReplicas(),
+                    false);
         }
     }
 
@@ -194,7 +207,8 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
     }
 
     static boolean hasLeftovers(QemuSettings nodeSettings) {
-        return Files.exists(runDirectory(nodeSettings)) || Files.exists(dataDirectory(nodeSettings));
+        return Files.exists(runDirectory(nodeSettings))
+                || Files.exists(dataDirectory(nodeSettings));
     }
 
     @Override

@@ -5,14 +5,14 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.os.TimeMark;
-import dev.belay.qemu.disk.DiskStallDetector;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskStallDetector;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.migration.MigrationTarget;
+import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.pair.PairMember;
-import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairState;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ReplicaEvent;
@@ -60,7 +60,11 @@ final class PairRegistry {
      */
     private final DiskStallDetector mirroredStallDetector;
 
-    PairRegistry(QemuSettings settings, PacketFilter packetFilter, DiskCopyFiles diskCopies, Consumer<ReplicaEvent> listener) {
+    PairRegistry(
+            QemuSettings settings,
+            PacketFilter packetFilter,
+            DiskCopyFiles diskCopies,
+            Consumer<ReplicaEvent> listener) {
         this.settings = settings;
         this.packetFilter = packetFilter;
         this.diskCopies = diskCopies;
@@ -70,7 +74,8 @@ final class PairRegistry {
                         diskCopies.paths().root(),
                         DiskStallDetector.DEFAULT_THRESHOLD,
                         () -> members.values().stream().anyMatch(PairMember::isDiskInWritePath),
-                        stalled -> members.values().forEach(member -> member.setDiskStalled(stalled)));
+                        stalled ->
+                                members.values().forEach(member -> member.setDiskStalled(stalled)));
         this.mirroredStallDetector =
                 new DiskStallDetector(
                         diskCopies.paths().root(),
@@ -145,7 +150,8 @@ final class PairRegistry {
                             .name("arrive-" + secondary.vm())
                             .start(() -> {
                                 var target =
-                                        new MigrationTarget(settings, member.replica(), member.qmp());
+                                        new MigrationTarget(
+                                                settings, member.replica(), member.qmp());
                                 if (target.hasArrived()) {
                                     member.onSyncCompleted();
                                 }
@@ -206,7 +212,8 @@ final class PairRegistry {
     void keepAlive(Incarnation incarnation, Duration extension) {
         var threads =
                 members.values().stream()
-                        .filter(member -> member.replica().runRight().incarnation().equals(incarnation))
+                        .filter(member ->
+                                member.replica().runRight().incarnation().equals(incarnation))
                         .map(member ->
                                 Thread.ofPlatform()
                                         .daemon()
@@ -233,7 +240,9 @@ final class PairRegistry {
             member.vouching().keepAliveForRestart(extension);
         } catch (IOException | RuntimeException e) {
             log.warn(
-                    "{} cannot be kept running during the node restart", member.replica().runRight(), e);
+                    "{} cannot be kept running during the node restart",
+                    member.replica().runRight(),
+                    e);
         }
     }
 

@@ -10,18 +10,18 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.network.PacketFilter;
-import dev.belay.qemu.pair.PrimaryDetacher;
-import dev.belay.qemu.pair.LockstepSync;
-import dev.belay.qemu.replication.CopyTimeEstimator;
-import dev.belay.qemu.pair.BorrowerMigration;
 import dev.belay.qemu.migration.MigrationSource;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.pair.BorrowerMigration;
+import dev.belay.qemu.pair.LockstepSync;
 import dev.belay.qemu.pair.MirrorSync;
 import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.pair.PrimaryDetacher;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.CopyTimeEstimator;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncTicket;
-import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -60,7 +60,11 @@ final class PairSyncManager {
     /** Secondaries whose pair has been dissolved. They must never be synced again. */
     private final Set<RunRight> retiredSecondaries = ConcurrentHashMap.newKeySet();
 
-    PairSyncManager(QemuSettings settings, PacketFilter packetFilter, PairRegistry pairs, ToLongFunction<RunRight> leaseDeadline) {
+    PairSyncManager(
+            QemuSettings settings,
+            PacketFilter packetFilter,
+            PairRegistry pairs,
+            ToLongFunction<RunRight> leaseDeadline) {
         this.settings = settings;
         this.packetFilter = packetFilter;
         this.pairs = pairs;
@@ -144,7 +148,9 @@ final class PairSyncManager {
         var remainingTimes = new HashMap<VmName, Duration>();
         for (var sync : syncs.values()) {
             if (!sync.result.isDone()) {
-                sync.timeEstimator.remainingTime().ifPresent(time -> remainingTimes.put(sync.primary.vm(), time));
+                sync.timeEstimator
+                        .remainingTime()
+                        .ifPresent(time -> remainingTimes.put(sync.primary.vm(), time));
             }
         }
         return remainingTimes;
@@ -172,7 +178,8 @@ final class PairSyncManager {
     /** Signals the VM's syncs up to the given epoch to abort. Thread-safe. */
     void abort(VmName vm, Epoch maxEpoch) {
         syncs.values().stream()
-                .filter(sync -> sync.primary.vm().equals(vm) && !sync.primary.epoch().isAfter(maxEpoch))
+                .filter(sync ->
+                        sync.primary.vm().equals(vm) && !sync.primary.epoch().isAfter(maxEpoch))
                 .forEach(sync -> sync.aborted = true);
     }
 
@@ -202,10 +209,13 @@ final class PairSyncManager {
                 && existingMember.state().peer().equals(sync.secondary)
                 && address.purpose() == PairPurpose.MIGRATION) {
             replica.watchdogs().extend(leaseDeadline.applyAsLong(sync.primary));
-            return new BorrowerMigration(settings, existingMember, address, sync::throwIfAborted, syncContext).run();
+            return new BorrowerMigration(
+                            settings, existingMember, address, sync::throwIfAborted, syncContext)
+                    .run();
         }
         if (existingMember != null) {
-            if (existingMember.state().isJoined() && existingMember.state().peer().equals(sync.secondary)) {
+            if (existingMember.state().isJoined()
+                    && existingMember.state().peer().equals(sync.secondary)) {
                 return List.of();
             }
             throw new HypervisorException(
@@ -235,7 +245,8 @@ final class PairSyncManager {
             // first, because a running copy job would not notice a new writer.
             replica.tpmSaver().forceSave();
             if (address.isMirror()) {
-                var timings = new MirrorSync(settings, replica, member, abortCheck, syncContext).run();
+                var timings =
+                        new MirrorSync(settings, replica, member, abortCheck, syncContext).run();
                 member.completeSync(PairState.Stage.MIRRORED);
                 pairs.startMirroredStallDetector();
                 return timings;
@@ -299,7 +310,8 @@ final class PairSyncManager {
         }
     }
 
-    private HypervisorException rollBackAfterFailure(PairMember member, Sync sync, Exception cause) {
+    private HypervisorException rollBackAfterFailure(
+            PairMember member, Sync sync, Exception cause) {
         log.warn("{} could not sync with {}", sync.primary, sync.secondary, cause);
         var message =
                 sync.primary
@@ -324,8 +336,10 @@ final class PairSyncManager {
                     .withRollbackFailed();
         }
         return new HypervisorException(
-                message + ". The VM keeps running standalone and no data was lost. Belay will retry.",
-                !(cause instanceof HypervisorException hypervisorError) || hypervisorError.isRetryableElsewhere());
+                message
+                        + ". The VM keeps running standalone and no data was lost. Belay will retry.",
+                !(cause instanceof HypervisorException hypervisorError)
+                        || hypervisorError.isRetryableElsewhere());
     }
 
     /** Rolls back a sync that failed, or that an earlier node process left unfinished. */

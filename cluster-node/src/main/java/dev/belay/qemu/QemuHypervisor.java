@@ -5,14 +5,14 @@ import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.model.RunRight;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.Takeover;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.qemu.runtime.ReplicaLogRotator;
 import dev.belay.replica.Hypervisor;
-import dev.belay.replica.PairRole;
 import dev.belay.replica.PairOperations;
+import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.Replicas;
 import java.util.function.IntSupplier;
@@ -42,19 +42,40 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /**
      * Creates a hypervisor for a cluster member.
+     *
      * @param clusterVersion supplies the feature level that is in effect for the whole cluster;
-     * this node cannot be downgraded below it
+     *     this node cannot be downgraded below it
      */
-    public QemuHypervisor(QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
+    public QemuHypervisor(
+            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
         this.context = HypervisorContext.of(settings, peerBuilds, clusterVersion);
         var prober = new QemuProber(context.installations(), clusterVersion);
-        this.pairRegistry = new PairRegistry(settings, context.packetFilter(), context.diskCopies(), this::onReplicaEvent);
-        var syncManager = new PairSyncManager(settings, context.packetFilter(), pairRegistry, context.leases()::requireValid);
+        this.pairRegistry =
+                new PairRegistry(
+                        settings,
+                        context.packetFilter(),
+                        context.diskCopies(),
+                        this::onReplicaEvent);
+        var syncManager =
+                new PairSyncManager(
+                        settings,
+                        context.packetFilter(),
+                        pairRegistry,
+                        context.leases()::requireValid);
         this.terminator = new ReplicaTerminator(context, pairRegistry);
         var launcher = new ReplicaLauncher(context, terminator, this::onReplicaEvent);
-        this.replicas = new QemuReplicas(context, launcher, terminator, pairRegistry, syncManager, this::onReplicaEvent);
-        this.pairOperations = new QemuPairOperations(context, prober, launcher, pairRegistry, syncManager);
-        this.inspector = new QemuServerInspector(context, prober, pairRegistry, syncManager, launcher);
+        this.replicas =
+                new QemuReplicas(
+                        context,
+                        launcher,
+                        terminator,
+                        pairRegistry,
+                        syncManager,
+                        this::onReplicaEvent);
+        this.pairOperations =
+                new QemuPairOperations(context, prober, launcher, pairRegistry, syncManager);
+        this.inspector =
+                new QemuServerInspector(context, prober, pairRegistry, syncManager, launcher);
         this.logRotator = new ReplicaLogRotator(settings.runDir());
     }
 

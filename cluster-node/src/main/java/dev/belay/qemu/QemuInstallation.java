@@ -1,8 +1,8 @@
 package dev.belay.qemu;
 
+import dev.belay.model.RunRight;
 import dev.belay.model.spec.CpuLevel;
 import dev.belay.model.spec.Firmware;
-import dev.belay.model.RunRight;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.KvmCheck;
@@ -10,8 +10,8 @@ import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.PacketFilter;
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replica.GuestCpu;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -132,7 +132,10 @@ public final class QemuInstallation {
     Optional<String> cpuProblem(String levelOrModel) {
         var level = CpuLevel.fromName(levelOrModel);
         if (level.isPresent()) {
-            return cpu().identity().level().filter(hostLevel -> hostLevel.compareTo(level.get()) >= 0).isEmpty()
+            return cpu().identity()
+                            .level()
+                            .filter(hostLevel -> hostLevel.compareTo(level.get()) >= 0)
+                            .isEmpty()
                     ? Optional.of(
                             "This server's CPU does not support %s. Stop the VM and set a lower level, or cpu: none."
                                     .formatted(levelOrModel))
@@ -141,7 +144,8 @@ public final class QemuInstallation {
         try {
             var missing =
                     missingFeaturesByModel.computeIfAbsent(
-                            Map.entry(platform(build()), levelOrModel), _ -> missingFeatures(levelOrModel));
+                            Map.entry(platform(build()), levelOrModel),
+                            _ -> missingFeatures(levelOrModel));
             return Optional.of(
                             "This server lacks features of the CPU model %s: %s. Use an older model, or cpu: auto."
                                     .formatted(levelOrModel, String.join(", ", missing)))
@@ -169,7 +173,11 @@ public final class QemuInstallation {
         if (!usedAccelerator.equals(cpu().accelerator())) {
             throw new HypervisorException(
                     "%s is running with accelerator %s on %s, which now uses %s, so the two instances would not match. Stop and start the VM."
-                            .formatted(runRight.vm(), usedAccelerator, runRight.server(), cpu().accelerator()),
+                            .formatted(
+                                    runRight.vm(),
+                                    usedAccelerator,
+                                    runRight.server(),
+                                    cpu().accelerator()),
                     false);
         }
     }
@@ -180,6 +188,7 @@ public final class QemuInstallation {
 
     /**
      * A prerequisite for running VMs that this server does not meet.
+     *
      * @param component the affected component, in one word
      * @param problem a sentence that describes the problem
      * @param remedy a sentence that describes the fix
@@ -216,7 +225,10 @@ public final class QemuInstallation {
                             "The ip command is missing. It is required to create tap devices for VMs.",
                             "Install the iproute2 package."));
         }
-        PacketFilter.checkSupport().ifPresent(problem -> problems.add(new MissingPrerequisite("nft", problem, PacketFilter.SETUP_HINT)));
+        PacketFilter.checkSupport()
+                .ifPresent(problem ->
+                        problems.add(
+                                new MissingPrerequisite("nft", problem, PacketFilter.SETUP_HINT)));
         problems.addAll(directoryProblems());
         return List.copyOf(problems);
     }
@@ -276,7 +288,8 @@ public final class QemuInstallation {
         }
         var major = Integer.parseInt(version.group(1));
         var minor = Integer.parseInt(version.group(2));
-        if (major < MIN_MAJOR_VERSION || (major == MIN_MAJOR_VERSION && minor < MIN_MINOR_VERSION)) {
+        if (major < MIN_MAJOR_VERSION
+                || (major == MIN_MAJOR_VERSION && minor < MIN_MINOR_VERSION)) {
             problems.add(
                     new MissingPrerequisite(
                             QEMU,
@@ -350,7 +363,9 @@ public final class QemuInstallation {
                         build(),
                         _ -> {
                             var result =
-                                    Tool.run(PROBE_TIMEOUT, List.of(binary.toString(), "-machine", "help"));
+                                    Tool.run(
+                                            PROBE_TIMEOUT,
+                                            List.of(binary.toString(), "-machine", "help"));
                             if (!result.isSuccess()) {
                                 throw new HypervisorException(
                                         binary

@@ -4,15 +4,15 @@ import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuVersions;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.Firmware;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -62,6 +62,7 @@ final class QemuInstallations implements QemuBuilds {
 
     /**
      * Creates the set of installations.
+     *
      * @param configuredQemu the newest QEMU supported by this Belay version
      */
     QemuInstallations(
@@ -98,7 +99,9 @@ final class QemuInstallations implements QemuBuilds {
         boolean shouldUpgrade =
                 purpose == PairPurpose.MIGRATION
                         && machineType.isPresent()
-                        && primaryBuild.filter(build -> isUpgrade(build, newestQemu, spec)).isPresent();
+                        && primaryBuild
+                                .filter(build -> isUpgrade(build, newestQemu, spec))
+                                .isPresent();
         var qemu = shouldUpgrade ? newestQemu : requireSameBuild(primary, primaryBuild);
         return machineType.map(qemu::withMachineType).orElse(qemu);
     }
@@ -106,10 +109,13 @@ final class QemuInstallations implements QemuBuilds {
     private boolean isUpgrade(String sourceBuild, QemuInstallation targetQemu, VmSpec spec) {
         var newestFirst = usableBuilds();
         int sourceIndex = newestFirst.indexOf(sourceBuild);
-        int targetIndex = buildOf(targetQemu.settings().qemuBinary()).map(newestFirst::indexOf).orElse(0);
+        int targetIndex =
+                buildOf(targetQemu.settings().qemuBinary()).map(newestFirst::indexOf).orElse(0);
         return (sourceIndex < 0 || targetIndex < sourceIndex)
                 && QemuVersions.canMigrate(
-                        version(sourceBuild), targetQemu.version(), QemuCommand.cpuOption(targetQemu.settings(), spec));
+                        version(sourceBuild),
+                        targetQemu.version(),
+                        QemuCommand.cpuOption(targetQemu.settings(), spec));
     }
 
     private Optional<String> remoteMachineType(RunRight replica) {
@@ -120,7 +126,8 @@ final class QemuInstallations implements QemuBuilds {
 
     private QemuInstallation requireSameBuild(RunRight primary, Optional<String> primaryBuild) {
         var localQemu = primaryBuild.isEmpty() ? Optional.of(forNewVm()) : find(primaryBuild.get());
-        return localQemu.or(() ->
+        return localQemu
+                .or(() ->
                         Optional.of(forNewVm())
                                 .filter(qemu -> qemu.version().equals(version(primaryBuild.get()))))
                 .orElseThrow(() ->
@@ -166,8 +173,10 @@ final class QemuInstallations implements QemuBuilds {
                                 build,
                                 _ ->
                                         new QemuInstallation(
-                                                configuredQemu.settings()
-                                                        .withProgramsIn(directory.resolve("bin")))));
+                                                configuredQemu
+                                                        .settings()
+                                                        .withProgramsIn(
+                                                                directory.resolve("bin")))));
     }
 
     /**
@@ -189,7 +198,9 @@ final class QemuInstallations implements QemuBuilds {
         var builds = new ArrayList<>(List.of(configuredBuild.get()));
         directories.stream()
                 .filter(directory ->
-                        configuredBuildTime.filter(time -> buildTime(directory).compareTo(time) < 0).isPresent())
+                        configuredBuildTime
+                                .filter(time -> buildTime(directory).compareTo(time) < 0)
+                                .isPresent())
                 .sorted(Comparator.comparing(QemuInstallations::buildTime).reversed())
                 .forEach(directory -> builds.add(buildName(directory)));
         return builds;
@@ -210,7 +221,9 @@ final class QemuInstallations implements QemuBuilds {
 
     @Override
     public Optional<String> buildOf(VmName vm, Epoch epoch) {
-        return replicas.find(vm, epoch).filter(Replica::isRunningOrExitUnreported).flatMap(QemuInstallations::runningBuild);
+        return replicas.find(vm, epoch)
+                .filter(Replica::isRunningOrExitUnreported)
+                .flatMap(QemuInstallations::runningBuild);
     }
 
     @Override

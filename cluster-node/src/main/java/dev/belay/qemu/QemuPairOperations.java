@@ -1,22 +1,22 @@
 package dev.belay.qemu;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.pair.PairMember;
-import dev.belay.qemu.replication.PairState;
-import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.replica.HypervisorException;
-import dev.belay.replica.PairRole;
 import dev.belay.replica.PairOperations;
+import dev.belay.replica.PairRole;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -63,7 +63,11 @@ final class QemuPairOperations implements PairOperations {
 
     @Override
     public CompletionStage<PairAddress> prepareSecondary(
-            RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec requestedSpec, DiskHistory history) {
+            RunRight secondary,
+            RunRight primary,
+            PairPurpose purpose,
+            VmSpec requestedSpec,
+            DiskHistory history) {
         var spec = context.images().paths().resolve(requestedSpec);
         return launcher.submit(
                 "prepare " + secondary,
@@ -78,8 +82,9 @@ final class QemuPairOperations implements PairOperations {
                                                         context.images()
                                                                 .paths()
                                                                 .resolve(
-                                                                        history.withoutUnneededImages(
-                                                                                spec))));
+                                                                        history
+                                                                                .withoutUnneededImages(
+                                                                                        spec))));
                         requireLockstepSupport(spec, purpose);
                     }
                     // A mirror consists only of a storage daemon, so it has no NICs.
@@ -93,7 +98,9 @@ final class QemuPairOperations implements PairOperations {
                                     spec,
                                     taps,
                                     () -> context.installations().forPeerOf(primary, purpose, spec),
-                                    startSequence -> startSequence.runAsSecondary(purpose, primary, history));
+                                    startSequence ->
+                                            startSequence.runAsSecondary(
+                                                    purpose, primary, history));
                     if (replica.status().pairRole() instanceof PairRole.Alone) {
                         pairs.reattach(replica);
                     }
@@ -101,7 +108,8 @@ final class QemuPairOperations implements PairOperations {
                             pairs.find(secondary)
                                     .filter(member ->
                                             member.state().stage() == PairState.Stage.MIRRORING
-                                                    && member.state().address().purpose() != purpose);
+                                                    && member.state().address().purpose()
+                                                            != purpose);
                     if (mirror.isPresent()) {
                         repurposeMirror(mirror.get(), primary, purpose, spec, attempt);
                     }
@@ -111,8 +119,7 @@ final class QemuPairOperations implements PairOperations {
 
     private void requireLockstepSupport(VmSpec spec, PairPurpose purpose) {
         if (purpose == PairPurpose.LOCKSTEP) {
-            prober
-                    .lockstepProblem(spec)
+            prober.lockstepProblem(spec)
                     .ifPresent(reason -> {
                         throw new HypervisorException(reason + ".", true).withGuestNeverRan();
                     });
@@ -158,7 +165,8 @@ final class QemuPairOperations implements PairOperations {
             RunRight secondary,
             PairAddress address,
             BiConsumer<SyncStage, Integer> progressListener) {
-        syncManager.tryRegister(primary, secondary)
+        syncManager
+                .tryRegister(primary, secondary)
                 .ifPresent(sync ->
                         context.workQueue()
                                 .submit(
@@ -176,7 +184,9 @@ final class QemuPairOperations implements PairOperations {
     }
 
     private List<Timing> runSync(
-            PairSyncManager.Sync sync, PairAddress address, BiConsumer<SyncStage, Integer> progressListener)
+            PairSyncManager.Sync sync,
+            PairAddress address,
+            BiConsumer<SyncStage, Integer> progressListener)
             throws IOException {
         var replica = context.replicas().requireRunning(sync.primary());
         if (!address.isMirror()) {
@@ -195,7 +205,8 @@ final class QemuPairOperations implements PairOperations {
         }
         var access = new ReplicaAccess(context.settings(), replica);
         access.allowPeer(address);
-        try (var ticket = SyncTicket.of(context.bulkQueue(), replica.manifest().spec(), address.purpose())) {
+        try (var ticket =
+                SyncTicket.of(context.bulkQueue(), replica.manifest().spec(), address.purpose())) {
             return syncManager.run(sync, replica, address, ticket, progressListener);
         } finally {
             if (pairs.find(replica.runRight()).isEmpty()) {
@@ -280,7 +291,9 @@ final class QemuPairOperations implements PairOperations {
                                 if (needsFilterUpdate(runRight, comparedTrafficOnly)) {
                                     context.packetFilter()
                                             .setComparedOnly(
-                                                    context.replicas().requireRunning(runRight).taps(),
+                                                    context.replicas()
+                                                            .requireRunning(runRight)
+                                                            .taps(),
                                                     comparedTrafficOnly);
                                 }
                             })
@@ -304,7 +317,9 @@ final class QemuPairOperations implements PairOperations {
                 .filter(_ -> !pairs.isLockstepMember(runRight))
                 .filter(replica ->
                         !replica.taps().stream()
-                                .allMatch(tap -> context.packetFilter().isInstalled(tap, comparedTrafficOnly)))
+                                .allMatch(tap ->
+                                        context.packetFilter()
+                                                .isInstalled(tap, comparedTrafficOnly)))
                 .isPresent();
     }
 
@@ -324,7 +339,10 @@ final class QemuPairOperations implements PairOperations {
 
     @Override
     public boolean isPaused(RunRight replica) {
-        return context.replicas().find(replica).filter(localReplica -> localReplica.watchdogs().isPaused()).isPresent();
+        return context.replicas()
+                .find(replica)
+                .filter(localReplica -> localReplica.watchdogs().isPaused())
+                .isPresent();
     }
 
     @Override

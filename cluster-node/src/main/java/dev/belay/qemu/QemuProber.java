@@ -2,18 +2,18 @@ package dev.belay.qemu;
 
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.QemuVersions;
-import dev.belay.model.spec.Firmware;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.QemuBuild;
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -50,8 +50,9 @@ final class QemuProber {
 
     /**
      * The outcome of a successful probe.
+     *
      * @param lockstepProblem supplies the reason why lockstep is currently unavailable, or empty if
-     * it is available
+     *     it is available
      */
     private record ProbeResult(
             QemuInstallation.Platform platform,
@@ -82,7 +83,8 @@ final class QemuProber {
      * Lockstep self-tests with the UEFI machine type. They run on demand, because few clusters need
      * them.
      */
-    private final Map<QemuInstallation.Platform, LockstepSelfTest> uefiSelfTests = new ConcurrentHashMap<>();
+    private final Map<QemuInstallation.Platform, LockstepSelfTest> uefiSelfTests =
+            new ConcurrentHashMap<>();
 
     private volatile @Nullable ProbeResult lastResult;
     private volatile Optional<Backoff> backoff = Optional.empty();
@@ -107,7 +109,9 @@ final class QemuProber {
                 && build.map(installation::platform).equals(Optional.of(result.platform()))) {
             return Optional.of(toInfo(result, result.lockstepProblem().get()));
         }
-        build.filter(installedBuild -> backoff.filter(lastBackoff -> lastBackoff.shouldPostpone(installedBuild)).isEmpty())
+        build.filter(installedBuild ->
+                        backoff.filter(lastBackoff -> lastBackoff.shouldPostpone(installedBuild))
+                                .isEmpty())
                 .filter(_ -> probing.compareAndSet(false, true))
                 .ifPresent(installedBuild ->
                         Thread.ofVirtual()
@@ -115,7 +119,8 @@ final class QemuProber {
                                 .start(() -> probe(installation, installedBuild)));
         // If QEMU has become unusable, report that explicitly. Otherwise the cluster would keep
         // relying on the previous report.
-        var unavailableReason = build.isEmpty() ? Optional.of("cannot find " + binary) : lastFailure;
+        var unavailableReason =
+                build.isEmpty() ? Optional.of("cannot find " + binary) : lastFailure;
         return result == null
                 ? Optional.empty()
                 : unavailableReason.map(reason ->
@@ -135,7 +140,9 @@ final class QemuProber {
                 result.version(),
                 result.machine(),
                 result.cpu().accelerator(),
-                clusterVersion.getAsInt() < CPU_DETAILS_MIN_CLUSTER_VERSION ? cpu.model() : cpu.text(),
+                clusterVersion.getAsInt() < CPU_DETAILS_MIN_CLUSTER_VERSION
+                        ? cpu.model()
+                        : cpu.text(),
                 lockstepProblem);
     }
 
@@ -153,7 +160,13 @@ final class QemuProber {
             var kvmFailure = installation.kvmFailure().filter(_ -> cpu.accelerator().equals("kvm"));
             var selfTest = new LockstepSelfTest(settings, build, version, machine, cpu);
             selfTest.start();
-            lastResult = new ProbeResult(platform, version, machine, cpu, () -> kvmFailure.or(selfTest::problem));
+            lastResult =
+                    new ProbeResult(
+                            platform,
+                            version,
+                            machine,
+                            cpu,
+                            () -> kvmFailure.or(selfTest::problem));
             lastFailure = Optional.empty();
             backoff = Optional.empty();
         } catch (RuntimeException e) {
@@ -162,8 +175,12 @@ final class QemuProber {
                     settings.qemuBinary(),
                     e.getMessage());
             lastFailure = Optional.of(String.valueOf(e.getMessage()));
-            var delay = backoff.filter(lastBackoff -> lastBackoff.build().equals(build)).map(Backoff::nextDelay);
-            backoff = Optional.of(new Backoff(build, delay.orElse(INITIAL_RETRY_DELAY), TimeMark.now()));
+            var delay =
+                    backoff.filter(lastBackoff -> lastBackoff.build().equals(build))
+                            .map(Backoff::nextDelay);
+            backoff =
+                    Optional.of(
+                            new Backoff(build, delay.orElse(INITIAL_RETRY_DELAY), TimeMark.now()));
         } finally {
             probing.set(false);
         }
@@ -181,14 +198,16 @@ final class QemuProber {
         var installation = installations.forNewVm();
         return QemuBuild.of(installation.settings().qemuBinary())
                 .flatMap(build ->
-                        uefiSelfTests.computeIfAbsent(
+                        uefiSelfTests
+                                .computeIfAbsent(
                                         installation.platform(build),
                                         _ -> startUefiSelfTest(installation, build))
                                 .problem())
                 .map("With UEFI, "::concat);
     }
 
-    private static LockstepSelfTest startUefiSelfTest(QemuInstallation installation, QemuBuild build) {
+    private static LockstepSelfTest startUefiSelfTest(
+            QemuInstallation installation, QemuBuild build) {
         var settings = installation.settings();
         var selfTest =
                 new LockstepSelfTest(
@@ -201,7 +220,8 @@ final class QemuProber {
                         () ->
                                 new LockstepTrial(
                                         settings.withAccel(installation.cpu().accelerator()),
-                                        QemuInstallation.machineForFirmware(settings.machine(), Firmware.UEFI)),
+                                        QemuInstallation.machineForFirmware(
+                                                settings.machine(), Firmware.UEFI)),
                         LockstepSelfTest.TIMEOUT);
         selfTest.start();
         return selfTest;
@@ -228,10 +248,15 @@ final class QemuProber {
         if (!isCompatible) {
             throw new HypervisorException(
                     "%s is still running on QEMU %s but the other server has %s, %s"
-                            .formatted(replica.runRight().vm(), runningVersion, peerQemu.version(), consequence),
+                            .formatted(
+                                    replica.runRight().vm(),
+                                    runningVersion,
+                                    peerQemu.version(),
+                                    consequence),
                     false);
         }
-        installations.forNewVm()
+        installations
+                .forNewVm()
                 .requireSameAccelerator(
                         replica.runRight(), new PairQmp(replica.runRight(), replica::qmp));
         var pid = replica.manifest().qemu().orElseThrow().program().pid();
@@ -242,7 +267,10 @@ final class QemuProber {
                             .formatted(replica.runRight(), pid),
                     false);
         }
-        describeMismatch(commandLine, QemuCommand.machineOption(settings, peerQemu.machine(), spec), cpu)
+        describeMismatch(
+                        commandLine,
+                        QemuCommand.machineOption(settings, peerQemu.machine(), spec),
+                        cpu)
                 .ifPresent(mismatch -> {
                     throw new HypervisorException(
                             "%s is still running with %s %s"
@@ -259,7 +287,9 @@ final class QemuProber {
         var runningMachine = optionValue(commandLine, "-machine");
         // Ignore the accel option, because {@link QemuInstallation#requireSameAccelerator} checks
         // the actual accelerator.
-        if (!runningMachine.replaceFirst(ACCEL_OPTION_REGEX, "").equals(machine.replaceFirst(ACCEL_OPTION_REGEX, ""))) {
+        if (!runningMachine
+                .replaceFirst(ACCEL_OPTION_REGEX, "")
+                .equals(machine.replaceFirst(ACCEL_OPTION_REGEX, ""))) {
             return Optional.of(
                     "machine type %s but the configuration (belay.qemu.machine) now specifies %s,"
                             .formatted(runningMachine, machine));
@@ -268,7 +298,8 @@ final class QemuProber {
         return runningCpu.equals(cpu.isBlank() ? "" : cpu)
                 ? Optional.empty()
                 : Optional.of(
-                        "CPU model '%s' but belay.qemu.cpu is now '%s',".formatted(runningCpu, cpu));
+                        "CPU model '%s' but belay.qemu.cpu is now '%s',"
+                                .formatted(runningCpu, cpu));
     }
 
     /** Returns the option's value, or an empty string if the option is absent. */

@@ -1,13 +1,13 @@
 package dev.belay.qemu;
 
-import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.spec.DiskSpec;
+import dev.belay.decision.DiskJob;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.mirror.DiskResize;
 import dev.belay.qemu.replica.Replica;
@@ -58,11 +58,14 @@ final class QemuReplicas implements Replicas {
         this.terminator = terminator;
         this.pairs = pairs;
         this.syncManager = syncManager;
-        this.reattacher = new ReplicaReattacher(context, pairs, syncManager, this::reapplyLease, onReplicaEvent);
+        this.reattacher =
+                new ReplicaReattacher(
+                        context, pairs, syncManager, this::reapplyLease, onReplicaEvent);
     }
 
     @Override
-    public CompletionStage<ReplicaStatus> start(RunRight runRight, VmSpec spec, DiskHistory history) {
+    public CompletionStage<ReplicaStatus> start(
+            RunRight runRight, VmSpec spec, DiskHistory history) {
         return launcher.submit(
                 "start " + runRight,
                 runRight,
@@ -80,7 +83,8 @@ final class QemuReplicas implements Replicas {
     public CompletionStage<Optional<String>> stop(VmName vm, Epoch maxEpoch, StopMode mode) {
         launcher.abort(vm, maxEpoch);
         syncManager.abort(vm, maxEpoch);
-        return VmWorkQueue.runInBackground("stop " + vm + " " + maxEpoch, () -> terminator.stop(vm, maxEpoch, mode));
+        return VmWorkQueue.runInBackground(
+                "stop " + vm + " " + maxEpoch, () -> terminator.stop(vm, maxEpoch, mode));
     }
 
     @Override
@@ -155,7 +159,8 @@ final class QemuReplicas implements Replicas {
                 .find(runRight)
                 .filter(Replica::hasActiveGuest)
                 .filter(_ -> !pairs.isLockstepMember(runRight))
-                .ifPresent(replica -> replica.media().reconcile(context.images().paths().resolve(cdroms)));
+                .ifPresent(replica ->
+                        replica.media().reconcile(context.images().paths().resolve(cdroms)));
     }
 
     @Override
@@ -230,17 +235,23 @@ final class QemuReplicas implements Replicas {
         context.leases().invalidateAll();
         var runningReplicas = context.replicas().all().stream().filter(Replica::isRunning).toList();
         context.packetFilter()
-                .closeUntilGrant(runningReplicas.stream().flatMap(replica -> replica.taps().stream()).toList());
+                .closeUntilGrant(
+                        runningReplicas.stream()
+                                .flatMap(replica -> replica.taps().stream())
+                                .toList());
         runningReplicas.forEach(replica -> replica.watchdogs().pause());
     }
 
     private void onResuming(Replica replica) {
-        pairs.find(replica.runRight()).ifPresent(member -> member.peerLoss().onResumeAfterLeaseExpiry());
+        pairs.find(replica.runRight())
+                .ifPresent(member -> member.peerLoss().onResumeAfterLeaseExpiry());
     }
 
     /** Applies the current lease again, so that it also covers newly discovered replicas. */
     private void reapplyLease(Incarnation incarnation) {
-        context.leases().deadline(incarnation).ifPresent(deadline -> extendDeadline(incarnation, deadline));
+        context.leases()
+                .deadline(incarnation)
+                .ifPresent(deadline -> extendDeadline(incarnation, deadline));
     }
 
     @Override

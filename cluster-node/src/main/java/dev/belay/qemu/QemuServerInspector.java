@@ -6,24 +6,24 @@ import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.placement.StartReadiness;
-import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyInventory;
 import dev.belay.qemu.libvirt.DomainClaim;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.network.Taps;
-import dev.belay.qemu.runtime.ConsoleLogs;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.runtime.ConsoleLogs;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.GuestChannel;
+import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
 import dev.belay.replica.LoadHistory;
@@ -93,7 +93,8 @@ final class QemuServerInspector implements ServerInspector {
         if (installationCheckStarted.compareAndSet(false, true)) {
             // Test confinement now, so that the first failover does not have to wait for the test.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
-            VmWorkQueue.runInBackground("check the installation", context.configuredInstallation()::problems)
+            VmWorkQueue.runInBackground(
+                            "check the installation", context.configuredInstallation()::problems)
                     .whenComplete((problems, failure) -> {
                         if (failure == null) {
                             initialProblems.complete(problems);
@@ -137,7 +138,9 @@ final class QemuServerInspector implements ServerInspector {
                         VmWorkQueue.runInBackground(
                                 "inspect the images of " + spec.name(),
                                 () -> context.specCheck().detectFormats(spec)),
-                        (result, formats) -> new EligibilityReport(result.problems(), result.warnings(), formats));
+                        (result, formats) ->
+                                new EligibilityReport(
+                                        result.problems(), result.warnings(), formats));
     }
 
     private EligibilityReport checkEligibility(VmSpec spec) {
@@ -169,7 +172,9 @@ final class QemuServerInspector implements ServerInspector {
                     // Trigger the lockstep self-test now, so that its result is ready when the VM
                     // needs a secondary.
                     prober.lockstepProblem(spec);
-                    var problems = specCheckCache.problems(context.diskCopies().withoutUnneededImages(spec));
+                    var problems =
+                            specCheckCache.problems(
+                                    context.diskCopies().withoutUnneededImages(spec));
                     return problems.isEmpty()
                             ? spec.adopted().flatMap(this::trialStartProblem).stream().toList()
                             : problems;
@@ -182,12 +187,16 @@ final class QemuServerInspector implements ServerInspector {
      * will not happen soon.
      */
     private Optional<String> trialStartProblem(AdoptedDomain domain) {
-        Await.until(TRIAL_START_TIMEOUT, TRIAL_POLL_MILLIS, () -> TrialStart.lastResult(domain).isPresent());
+        Await.until(
+                TRIAL_START_TIMEOUT,
+                TRIAL_POLL_MILLIS,
+                () -> TrialStart.lastResult(domain).isPresent());
         return Optional.of(TrialStart.lastResult(domain).orElse(StartReadiness.TRIAL_START_PENDING))
                 .filter(problem -> !problem.isEmpty())
                 .or(() ->
                         DomainClaim.read(domain.uuid())
-                                .flatMap(claim -> claim.externalEditWarning(context.settings().serverName()))
+                                .flatMap(claim ->
+                                        claim.externalEditWarning(context.settings().serverName()))
                                 .map(StartReadiness.NOTICE_PREFIX::concat));
     }
 

@@ -8,8 +8,8 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.XenHost;
 import dev.belay.qemu.libvirt.DomainCheck;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
@@ -70,7 +70,10 @@ final class ReplicaLauncher {
     private final Consumer<ReplicaEvent> listener;
     private final Set<Attempt> attempts = ConcurrentHashMap.newKeySet();
 
-    ReplicaLauncher(HypervisorContext context, ReplicaTerminator terminator, Consumer<ReplicaEvent> listener) {
+    ReplicaLauncher(
+            HypervisorContext context,
+            ReplicaTerminator terminator,
+            Consumer<ReplicaEvent> listener) {
         this.context = context;
         this.terminator = terminator;
         this.listener = listener;
@@ -79,7 +82,8 @@ final class ReplicaLauncher {
     <T> CompletionStage<T> submit(String description, RunRight runRight, StartTask<T> task) {
         var attempt = new Attempt(runRight);
         attempts.add(attempt);
-        var result = context.workQueue().submit(description, runRight.vm(), () -> task.run(attempt));
+        var result =
+                context.workQueue().submit(description, runRight.vm(), () -> task.run(attempt));
         result.whenComplete((_, _) -> attempts.remove(attempt));
         return result;
     }
@@ -90,13 +94,17 @@ final class ReplicaLauncher {
      */
     void abort(VmName vm, Epoch maxEpoch) {
         attempts.stream()
-                .filter(attempt -> attempt.runRight.vm().equals(vm) && !attempt.runRight.epoch().isAfter(maxEpoch))
+                .filter(attempt ->
+                        attempt.runRight.vm().equals(vm)
+                                && !attempt.runRight.epoch().isAfter(maxEpoch))
                 .forEach(attempt -> attempt.aborted = true);
     }
 
     /** Aborts the start attempt only if it has to copy a disk. Thread-safe. */
     void cancelDiskCopy(RunRight runRight) {
-        attempts.stream().filter(attempt -> attempt.runRight.equals(runRight)).forEach(attempt -> attempt.isDiskCopyCanceled = true);
+        attempts.stream()
+                .filter(attempt -> attempt.runRight.equals(runRight))
+                .forEach(attempt -> attempt.isDiskCopyCanceled = true);
     }
 
     /** Returns the progress of each start attempt that is copying a disk. */
@@ -117,6 +125,7 @@ final class ReplicaLauncher {
     /**
      * Returns the attempt's replica, and starts it if it is not running yet. Older replicas of the
      * VM are killed first.
+     *
      * @param installationSupplier called only if the replica has to be started
      */
     Replica start(
@@ -134,7 +143,8 @@ final class ReplicaLauncher {
         }
         var specErrors = SpecCheck.validate(spec);
         if (spec.runsOnXen() != XenHost.isDom0()) {
-            throw new HypervisorException(DomainCheck.problems(spec).getFirst(), true).withGuestNeverRan();
+            throw new HypervisorException(DomainCheck.problems(spec).getFirst(), true)
+                    .withGuestNeverRan();
         }
         if (!specErrors.isEmpty()) {
             throw new HypervisorException(String.join(" ", specErrors), false).withGuestNeverRan();
@@ -180,8 +190,13 @@ final class ReplicaLauncher {
         return replica;
     }
 
-    ReplicaStartSequence newStartSequence(Replica replica, Attempt attempt, QemuInstallation installation) {
-        var copyTracker = new StartupCopyTracker(context.bulkQueue(), replica.manifest().spec(), attempt::throwIfDiskCopyCanceled);
+    ReplicaStartSequence newStartSequence(
+            Replica replica, Attempt attempt, QemuInstallation installation) {
+        var copyTracker =
+                new StartupCopyTracker(
+                        context.bulkQueue(),
+                        replica.manifest().spec(),
+                        attempt::throwIfDiskCopyCanceled);
         attempt.copyTracker = Optional.of(copyTracker);
         return new ReplicaStartSequence(
                 installation,

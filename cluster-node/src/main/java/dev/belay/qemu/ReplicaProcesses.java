@@ -1,17 +1,17 @@
 package dev.belay.qemu;
 
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.watchdog.Watchdog;
-import dev.belay.qemu.watchdog.WatchdogStatus;
-import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.qemu.watchdog.Watchdog;
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +48,11 @@ record ReplicaProcesses(
     }
 
     void attachWatchdog(ProcessId qemu) throws IOException {
-        launchWatched(Role.QEMU, () -> Watchdog.attach(settings, replica.files(), this::leaseDeadlineUnlessAborted, qemu));
+        launchWatched(
+                Role.QEMU,
+                () ->
+                        Watchdog.attach(
+                                settings, replica.files(), this::leaseDeadlineUnlessAborted, qemu));
     }
 
     private long leaseDeadlineUnlessAborted() {
@@ -60,7 +64,8 @@ record ReplicaProcesses(
      * Launches a process and records it in the manifest. The role is marked as starting meanwhile,
      * so that the new watchdog receives lease renewals even during a slow launch.
      */
-    private void launchWatched(Role role, Supplier<Manifest.WatchedProcess> launch) throws IOException {
+    private void launchWatched(Role role, Supplier<Manifest.WatchedProcess> launch)
+            throws IOException {
         replica.watchdogs().setStartingRole(Optional.of(role));
         try {
             var process = launch.get();
@@ -109,7 +114,11 @@ record ReplicaProcesses(
             return connector.connect(settings.timeout());
         } catch (QmpException e) {
             throw new HypervisorException(
-                    programName + " is not responding on QMP: " + e.getMessage() + "; " + logTail(role),
+                    programName
+                            + " is not responding on QMP: "
+                            + e.getMessage()
+                            + "; "
+                            + logTail(role),
                     true);
         }
     }

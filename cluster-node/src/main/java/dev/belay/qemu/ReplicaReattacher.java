@@ -8,13 +8,13 @@ import dev.belay.os.Await;
 import dev.belay.qemu.backup.Backup;
 import dev.belay.qemu.network.Ipv6Rule;
 import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairState;
-import dev.belay.qemu.watchdog.DiscoveredWatchdogs;
-import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.Manifest.Phase;
-import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.qemu.watchdog.DiscoveredWatchdogs;
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
@@ -89,9 +89,15 @@ final class ReplicaReattacher {
      */
     List<ReplicaStatus> reattachAll() {
         var directories = ReplicaFiles.listAll(context.settings().runDir());
-        discoveredWatchdogs = directories.stream().flatMap(files -> DiscoveredWatchdogs.of(files).stream()).toList();
+        discoveredWatchdogs =
+                directories.stream()
+                        .flatMap(files -> DiscoveredWatchdogs.of(files).stream())
+                        .toList();
         try {
-            discoveredWatchdogs.stream().map(DiscoveredWatchdogs::incarnation).distinct().forEach(reapplyLease);
+            discoveredWatchdogs.stream()
+                    .map(DiscoveredWatchdogs::incarnation)
+                    .distinct()
+                    .forEach(reapplyLease);
             log.info("instances to reattach: {}", discoveredWatchdogs.size());
             return reattachAll(directories);
         } finally {
@@ -102,7 +108,8 @@ final class ReplicaReattacher {
     private List<ReplicaStatus> reattachAll(List<ReplicaFiles> directories) {
         var statuses = new ArrayList<CompletionStage<Optional<ReplicaStatus>>>();
         for (var files : directories) {
-            var liveStatus = readManifest(files).flatMap(manifest -> reattachIfAlive(files, manifest));
+            var liveStatus =
+                    readManifest(files).flatMap(manifest -> reattachIfAlive(files, manifest));
             statuses.add(
                     liveStatus.isPresent()
                             ? CompletableFuture.completedFuture(liveStatus)
@@ -142,12 +149,17 @@ final class ReplicaReattacher {
                 .name("adopt " + replica.runRight())
                 .start(() -> {
                     replica.connections().reattach(REATTACH_TIMEOUT);
-                    member.filter(pairMember -> pairMember.state().stage() == PairState.Stage.RAISING)
+                    member.filter(pairMember ->
+                                    pairMember.state().stage() == PairState.Stage.RAISING)
                             .ifPresent(this::abortSync);
-                    lockstepPrimary.filter(pairMember -> pairMember.state().isJoined()).ifPresent(this::resumeHoldingIpv6);
+                    lockstepPrimary
+                            .filter(pairMember -> pairMember.state().isJoined())
+                            .ifPresent(this::resumeHoldingIpv6);
                     member.filter(PairMember::isBorrowing).ifPresent(this::resumeOnMirrorDisks);
                     // Any backup in progress lost its client when the earlier node process exited.
-                    Backup.removeStaleSnapshot(replica, () -> context.vmsInBackupOrResize().contains(replica.runRight().vm()));
+                    Backup.removeStaleSnapshot(
+                            replica,
+                            () -> context.vmsInBackupOrResize().contains(replica.runRight().vm()));
                 });
         return Optional.of(replica.status());
     }
@@ -188,7 +200,8 @@ final class ReplicaReattacher {
      * Returns the process that determines whether the replica is alive. For a disk mirror this is
      * always the storage daemon, even if a QEMU has been started beside it as a migration target.
      */
-    private static Optional<Manifest.WatchedProcess> essentialProcess(ReplicaFiles files, Manifest manifest) {
+    private static Optional<Manifest.WatchedProcess> essentialProcess(
+            ReplicaFiles files, Manifest manifest) {
         try {
             return PairState.read(files)
                             .filter(pairState -> pairState.stage() == PairState.Stage.MIRRORING)
@@ -221,15 +234,22 @@ final class ReplicaReattacher {
      */
     private void resumeOnMirrorDisks(PairMember member) {
         try {
-            context.workQueue().runStepExclusively(member.replica().runRight().vm(), member::borrowDisks);
+            context.workQueue()
+                    .runStepExclusively(member.replica().runRight().vm(), member::borrowDisks);
         } catch (IOException | RuntimeException e) {
-            log.warn("{} could not resume on the other server's disks", member.replica().runRight(), e);
+            log.warn(
+                    "{} could not resume on the other server's disks",
+                    member.replica().runRight(),
+                    e);
         }
     }
 
     private void abortSync(PairMember member) {
         try {
-            context.workQueue().runStepExclusively(member.replica().runRight().vm(), () -> syncManager.rollBackIfCurrent(member));
+            context.workQueue()
+                    .runStepExclusively(
+                            member.replica().runRight().vm(),
+                            () -> syncManager.rollBackIfCurrent(member));
         } catch (IOException | RuntimeException e) {
             log.error(
                     "{}: could not roll back an interrupted sync; will retry when ordered to run standalone",
@@ -292,7 +312,8 @@ final class ReplicaReattacher {
             files.delete();
             return Optional.empty();
         }
-        return Optional.of(cleanUp(new Replica(manifest.get(), files, context.cleaner(), listener)));
+        return Optional.of(
+                cleanUp(new Replica(manifest.get(), files, context.cleaner(), listener)));
     }
 
     /**

@@ -41,7 +41,8 @@ final class ReplicaRegistry {
         return find(runRight)
                 .filter(replica -> replica.runRight().equals(runRight) && replica.isRunning())
                 .orElseThrow(() ->
-                        new HypervisorException(runRight + " is not running on this server.", false));
+                        new HypervisorException(
+                                runRight + " is not running on this server.", false));
     }
 
     void add(Replica replica) {

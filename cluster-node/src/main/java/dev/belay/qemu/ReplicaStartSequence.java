@@ -2,41 +2,41 @@ package dev.belay.qemu;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.Firmware;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.lockstep.ColoSecondary;
+import dev.belay.qemu.migration.MigrationTarget;
 import dev.belay.qemu.network.Ipv6Rule;
+import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.network.VlanPort;
-import dev.belay.qemu.lockstep.ColoSecondary;
-import dev.belay.qemu.replication.FlushCounter;
-import dev.belay.qemu.migration.MigrationTarget;
 import dev.belay.qemu.pair.ChecksumProvider;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.BootIndexes;
+import dev.belay.qemu.replica.CloudInitSeedIso;
+import dev.belay.qemu.replica.LibvirtGuest;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaAccess;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.qemu.replica.TpmEmulator;
+import dev.belay.qemu.replica.XenGuest;
+import dev.belay.qemu.replication.FlushCounter;
 import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.UnflushedOverlays;
-import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.BootIndexes;
-import dev.belay.qemu.replica.LibvirtGuest;
-import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.replica.ReplicaCleaner;
-import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
-import dev.belay.qemu.replica.CloudInitSeedIso;
-import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.runtime.StuckQemu;
-import dev.belay.qemu.replica.TpmEmulator;
-import dev.belay.qemu.replica.XenGuest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -130,14 +130,17 @@ final class ReplicaStartSequence {
      */
     void run(DiskHistory history) throws IOException {
         runWithRollback(
-                replica.manifest().spec().runsOnXen() ? () -> startOnXen(history) : () -> startStandalone(history));
+                replica.manifest().spec().runsOnXen()
+                        ? () -> startOnXen(history)
+                        : () -> startStandalone(history));
     }
 
     /**
      * Starts a lockstep secondary, disk mirror or migration target. Returns once it is listening
      * for the primary. Cleans up on failure.
      */
-    void runAsSecondary(PairPurpose purpose, RunRight primary, DiskHistory history) throws IOException {
+    void runAsSecondary(PairPurpose purpose, RunRight primary, DiskHistory history)
+            throws IOException {
         runWithRollback(() -> {
             switch (purpose) {
                 case LOCKSTEP -> startLockstepSecondary(primary, history);
@@ -194,7 +197,8 @@ final class ReplicaStartSequence {
                                 spec,
                                 prepareDisks(history),
                                 allDiskIndexes(spec),
-                                history.hasRun() && !DiskFiles.writableSharedIndexes(spec).isEmpty());
+                                history.hasRun()
+                                        && !DiskFiles.writableSharedIndexes(spec).isEmpty());
                         new StorageDaemon(settings, replica.storageQmp())
                                 .handOverToQemu(runRight, spec, allDiskIndexes(spec));
                     }
@@ -250,7 +254,12 @@ final class ReplicaStartSequence {
         // On Xen, the storage daemon needs root privileges to mount its exports.
         confined = false;
         abortCheck.run();
-        startStorage(replica.runRight(), spec, prepareDisks(history), allDiskIndexes(spec), history.hasRun());
+        startStorage(
+                replica.runRight(),
+                spec,
+                prepareDisks(history),
+                allDiskIndexes(spec),
+                history.hasRun());
         var guest = new XenGuest(replica);
         guest.create(new StorageDaemon(settings, replica.storageQmp()));
         packetFilter.release(replica.taps());
@@ -273,7 +282,10 @@ final class ReplicaStartSequence {
 
     private void startLockstepSecondary(RunRight primary, DiskHistory history) throws IOException {
         var spec = replica.manifest().spec();
-        prepareForIncomingGuest((vmSpec, epoch) -> baseEpoch = disks.prepareSecondary(vmSpec, epoch, history), allDiskIndexes(spec), true);
+        prepareForIncomingGuest(
+                (vmSpec, epoch) -> baseEpoch = disks.prepareSecondary(vmSpec, epoch, history),
+                allDiskIndexes(spec),
+                true);
         UnflushedOverlays.disableFlushes(replica.files(), clusterVersion);
         var qmp =
                 startQemu(
@@ -306,7 +318,8 @@ final class ReplicaStartSequence {
     }
 
     /** Sets up storage and network for a QEMU that receives its guest from another server. */
-    private void prepareForIncomingGuest(DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean comparedTrafficOnly)
+    private void prepareForIncomingGuest(
+            DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean comparedTrafficOnly)
             throws IOException {
         var spec = replica.manifest().spec();
         abortCheck.run();
@@ -384,6 +397,7 @@ final class ReplicaStartSequence {
     /**
      * Adds a migration target QEMU to this mirror. The remote guest is already using the mirror's
      * disks and is about to migrate here. On failure, the mirror is unchanged.
+     *
      * @return the address on which the target listens
      */
     PairAddress startTargetOnMirror(List<String> taps) throws IOException {
@@ -394,7 +408,8 @@ final class ReplicaStartSequence {
             createMutedTaps(false);
             abortCheck.run();
             var qmp = startTargetQemu(Map.of());
-            return new MigrationTarget(settings, replica, new PairQmp(replica.runRight(), () -> qmp))
+            return new MigrationTarget(
+                            settings, replica, new PairQmp(replica.runRight(), () -> qmp))
                     .listen();
         } catch (IOException | RuntimeException | Error e) {
             replica.removeMigrationTarget();
@@ -418,7 +433,9 @@ final class ReplicaStartSequence {
         boolean comparedTrafficOnly = spec.level() == ProtectionLevel.SYSTEM;
         recreateTaps(
                 replica.taps().stream()
-                        .filter(tap -> !(packetFilter.isInstalled(tap, comparedTrafficOnly) && isReusableTap(tap)))
+                        .filter(tap ->
+                                !(packetFilter.isInstalled(tap, comparedTrafficOnly)
+                                        && isReusableTap(tap)))
                         .toList(),
                 comparedTrafficOnly);
         configureNics();
@@ -453,17 +470,26 @@ final class ReplicaStartSequence {
         return IntStream.range(0, spec.disks().size()).boxed().toList();
     }
 
-    private void startStorage(RunRight runRight, VmSpec spec, DiskPreparer preparer, List<Integer> exportedDiskIndexes)
+    private void startStorage(
+            RunRight runRight,
+            VmSpec spec,
+            DiskPreparer preparer,
+            List<Integer> exportedDiskIndexes)
             throws IOException {
         startStorage(runRight, spec, preparer, exportedDiskIndexes, false);
     }
 
     /**
      * Starts the storage daemon and exports the given disks.
+     *
      * @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock
      */
     private void startStorage(
-            RunRight runRight, VmSpec spec, DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean mayBeLocked)
+            RunRight runRight,
+            VmSpec spec,
+            DiskPreparer preparer,
+            List<Integer> exportedDiskIndexes,
+            boolean mayBeLocked)
             throws IOException {
         var files = replica.files();
         var qmp = new AtomicReference<QmpClient>();
@@ -488,13 +514,19 @@ final class ReplicaStartSequence {
         var port =
                 mayBeLocked
                         ? storage.listenAndServeWhenUnlocked(
-                                runRight, spec, disks, exportedDiskIndexes, DISK_LOCK_TIMEOUT, abortCheck)
+                                runRight,
+                                spec,
+                                disks,
+                                exportedDiskIndexes,
+                                DISK_LOCK_TIMEOUT,
+                                abortCheck)
                         : storage.serve(runRight, spec, disks, exportedDiskIndexes);
         replica.saveManifest(replica.manifest().withNbdPort(port));
     }
 
     /**
      * Starts the QEMU that receives a migration.
+     *
      * @param remoteDiskSizes the sizes of the disks that the source still has open, by disk index
      */
     private QmpClient startTargetQemu(Map<Integer, Long> remoteDiskSizes) throws IOException {
@@ -513,11 +545,13 @@ final class ReplicaStartSequence {
             throws IOException {
         var spec = replica.manifest().spec();
         var arguments =
-                new ArrayList<String>(receivesMigration ? List.of("-incoming", "defer") : List.of());
+                new ArrayList<String>(
+                        receivesMigration ? List.of("-incoming", "defer") : List.of());
         allDiskIndexes(spec)
                 .forEach(i ->
                         arguments.addAll(
-                                PairCommand.diskNodeArgs(settings, replica.manifest(), remoteDiskSizes, i)));
+                                PairCommand.diskNodeArgs(
+                                        settings, replica.manifest(), remoteDiskSizes, i)));
         log.info(
                 "{} is starting in libvirt with the extra arguments {}",
                 replica.runRight(),

@@ -5,9 +5,9 @@ import dev.belay.model.VmName;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.network.Taps;
-import dev.belay.qemu.runtime.Manifest.Phase;
-import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.runtime.Manifest.Phase;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairRole;
@@ -40,6 +40,7 @@ final class ReplicaTerminator {
 
     /**
      * Waits for the VM's queued work, then terminates its replicas up to the given epoch.
+     *
      * @return a message if a guest ignored the shutdown request and had to be killed
      */
     Optional<String> stop(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
@@ -64,7 +65,8 @@ final class ReplicaTerminator {
         }
     }
 
-    private Optional<String> terminateUpTo(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
+    private Optional<String> terminateUpTo(VmName vm, Epoch maxEpoch, StopMode mode)
+            throws IOException {
         var killNotices = new ArrayList<String>();
         for (var files : ReplicaFiles.listForVm(context.settings().runDir(), vm)) {
             if (!files.epoch().isAfter(maxEpoch)) {
@@ -76,6 +78,7 @@ final class ReplicaTerminator {
 
     /**
      * Terminates one replica, cleans up after it and unregisters it.
+     *
      * @param tapsToKeep the tap devices that the VM's next replica will reuse
      * @return a message if the guest ignored the shutdown request and had to be killed
      */
@@ -104,7 +107,9 @@ final class ReplicaTerminator {
             replica.awaitPairClosed();
         }
         if (replica == null || !replica.isCleanedUp()) {
-            context.cleaner().killAndRemoveExceptTaps(tapsToKeep, files, ReplicaReattacher.readManifest(files));
+            context.cleaner()
+                    .killAndRemoveExceptTaps(
+                            tapsToKeep, files, ReplicaReattacher.readManifest(files));
         } else {
             context.cleaner().removeTapsExcept(tapsToKeep, replica.manifest());
         }
@@ -125,7 +130,8 @@ final class ReplicaTerminator {
         // processes.
         context.replicas().all().forEach(Replica::killMainProcess);
         terminateAll();
-        ReplicaCleaner.killAll(ReplicaCleaner.findProcessesUsing(ReplicaFiles.root(context.settings().runDir())));
+        ReplicaCleaner.killAll(
+                ReplicaCleaner.findProcessesUsing(ReplicaFiles.root(context.settings().runDir())));
         Taps.delete(Taps.devicesWithPrefix(context.tapNames().prefix()));
         context.packetFilter().destroy();
         removeStaleFiles();
@@ -136,7 +142,9 @@ final class ReplicaTerminator {
         var failures = new ArrayList<String>();
         for (var files : ReplicaFiles.listAll(context.settings().runDir())) {
             try {
-                context.workQueue().runStepExclusively(files.vm(), () -> terminate(files, StopMode.KILL, List.of()));
+                context.workQueue()
+                        .runStepExclusively(
+                                files.vm(), () -> terminate(files, StopMode.KILL, List.of()));
             } catch (IOException | RuntimeException e) {
                 failures.add(files.vm() + " " + files.epoch() + ": " + e.getMessage());
             }
@@ -188,11 +196,14 @@ final class ReplicaTerminator {
                             vm,
                             () -> {
                                 var manifests =
-                                        ReplicaFiles.listForVm(context.settings().runDir(), vm).stream()
+                                        ReplicaFiles.listForVm(context.settings().runDir(), vm)
+                                                .stream()
                                                 .flatMap(files ->
-                                                        ReplicaReattacher.readManifest(files).stream())
+                                                        ReplicaReattacher.readManifest(files)
+                                                                .stream())
                                                 .toList();
-                                if (manifests.stream().allMatch(manifest -> manifest.phase() == Phase.ENDED)) {
+                                if (manifests.stream()
+                                        .allMatch(manifest -> manifest.phase() == Phase.ENDED)) {
                                     manifests.forEach(context.cleaner()::removeTaps);
                                 }
                             });

@@ -5,14 +5,14 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.network.PacketFilter;
-import dev.belay.qemu.pair.PrimaryDetacher;
 import dev.belay.qemu.migration.MigrationTarget;
+import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.pair.PairMember;
-import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.pair.PrimaryDetacher;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
+import dev.belay.qemu.replication.PairState;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
@@ -75,7 +75,8 @@ final class SoloTransition {
         var winner = replica.runRight();
         var timer = new LapTimer();
         List<Timing> timings;
-        if (member.state().isSecondary() && member.state().address().purpose() == PairPurpose.MIGRATION) {
+        if (member.state().isSecondary()
+                && member.state().address().purpose() == PairPurpose.MIGRATION) {
             timings = migrationTarget(member).finish(() -> unblockNetworkOutput(replica));
             replica.setAwaitingMigration(false);
             replica.watchdogs().enablePausing();
@@ -100,7 +101,8 @@ final class SoloTransition {
     private static void requireGuestState(PairMember member) {
         if (member.state().address().isMirror()) {
             throw new HypervisorException(
-                    member.replica().runRight() + " is only a disk mirror and has no guest to resume.",
+                    member.replica().runRight()
+                            + " is only a disk mirror and has no guest to resume.",
                     false);
         }
         if (member.state().stage() == PairState.Stage.PREPARED

@@ -1,26 +1,26 @@
 package dev.belay.qemu;
 
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.BootOrder;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.BootLayout;
-import dev.belay.qemu.disk.ImagePaths;
-import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.DiskCopySpace;
+import dev.belay.qemu.disk.ImagePaths;
+import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageCheck;
 import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.qemu.network.SpanningTree;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.network.VlanPort;
-import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.HypervisorException;
@@ -165,7 +165,8 @@ public final class SpecCheck {
         for (var drive : spec.cdroms()) {
             drive.image()
                     .filter(path ->
-                            !checkReadable("ISO for drive '" + drive.name() + "' at", path, problems))
+                            !checkReadable(
+                                    "ISO for drive '" + drive.name() + "' at", path, problems))
                     .ifPresent(_ ->
                             problems.add(
                                     problems.removeLast()
@@ -289,7 +290,8 @@ public final class SpecCheck {
         }
     }
 
-    private void checkNewDisk(VmName vm, DiskSpec disk, List<String> problems, List<String> warnings) {
+    private void checkNewDisk(
+            VmName vm, DiskSpec disk, List<String> problems, List<String> warnings) {
         var imageProblem = disk.path().flatMap(path -> imageCheck.newDiskProblem(disk, path));
         imageProblem.ifPresent(problems::add);
         // An imported disk is already stored on this server, so it needs no additional space.
@@ -326,7 +328,9 @@ public final class SpecCheck {
                 .filter(bridge -> SpanningTree.timeUntilForwarding(bridge).isPositive())
                 .map(bridge ->
                         "Bridge '%1$s' has STP enabled, so the VM is unreachable for %2$d s after every start, migration or failover to this server. If the network has no loops, disable STP: ip link set %1$s type bridge stp_state 0"
-                                .formatted(bridge, SpanningTree.timeUntilForwarding(bridge).toSeconds()))
+                                .formatted(
+                                        bridge,
+                                        SpanningTree.timeUntilForwarding(bridge).toSeconds()))
                 .toList();
     }
 
@@ -347,7 +351,9 @@ public final class SpecCheck {
 
     private boolean checkReadable(String description, String path, List<String> problems) {
         var problem =
-                clusterImages.missingImageProblem(path).or(() -> FileAccessProblem.of("The " + description, Path.of(path)));
+                clusterImages
+                        .missingImageProblem(path)
+                        .or(() -> FileAccessProblem.of("The " + description, Path.of(path)));
         problem.ifPresent(problems::add);
         return problem.isEmpty();
     }

@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.network.Taps;
 import java.io.IOException;
@@ -31,11 +31,13 @@ final class SpecCheckCache {
     /** Short, because an operator may be fixing the problem. */
     private static final Duration FAILURE_TTL = Duration.ofSeconds(30);
 
-    private record Entry(VmSpec spec, List<String> fingerprint, List<String> problems, long checkedAtNanos) {
+    private record Entry(
+            VmSpec spec, List<String> fingerprint, List<String> problems, long checkedAtNanos) {
         boolean isValidFor(VmSpec currentSpec, List<String> currentFingerprint, long now) {
             return spec.equals(currentSpec)
                     && fingerprint.equals(currentFingerprint)
-                    && now - checkedAtNanos < (problems.isEmpty() ? SUCCESS_TTL : FAILURE_TTL).toNanos();
+                    && now - checkedAtNanos
+                            < (problems.isEmpty() ? SUCCESS_TTL : FAILURE_TTL).toNanos();
         }
     }
 
@@ -58,7 +60,8 @@ final class SpecCheckCache {
         }
         var problems = check.apply(spec);
         // Evict old entries, such as those of removed VMs.
-        entries.values().removeIf(entry -> now - entry.checkedAtNanos() > 2 * SUCCESS_TTL.toNanos());
+        entries.values()
+                .removeIf(entry -> now - entry.checkedAtNanos() > 2 * SUCCESS_TTL.toNanos());
         entries.put(spec.name(), new Entry(spec, fingerprint, problems, now));
         return problems;
     }

@@ -64,7 +64,8 @@ final class StartupCopyTracker implements CopyMonitor {
     @Override
     public void runWhenAdmitted(long bytes, Await.Step copy) throws IOException {
         if (mayBeQueued) {
-            admissionControl(queue, spec.priority(), "disk copies").run(bytes, this::onWaiting, copy);
+            admissionControl(queue, spec.priority(), "disk copies")
+                    .run(bytes, this::onWaiting, copy);
         } else {
             copy.run();
         }
@@ -74,9 +75,12 @@ final class StartupCopyTracker implements CopyMonitor {
      * Returns an admission policy that runs small jobs immediately. Large jobs are queued with the
      * same urgency as a VM start.
      */
-    static LocalBackupStore.AdmissionControl admissionControl(BulkQueue queue, int priority, String jobDescription) {
+    static LocalBackupStore.AdmissionControl admissionControl(
+            BulkQueue queue, int priority, String jobDescription) {
         return (bytes, whileWaiting, work) -> {
-            try (var _ = queue.enterIfLarge(bytes, Urgency.START, priority, jobDescription, whileWaiting)) {
+            try (var _ =
+                    queue.enterIfLarge(
+                            bytes, Urgency.START, priority, jobDescription, whileWaiting)) {
                 work.run();
             }
         };

@@ -39,7 +39,9 @@ final class ThrottledImageChannel implements GuestChannel {
         if (waitNanos > TimeUnit.MILLISECONDS.toNanos(1)) {
             Await.sleepMillis(TimeUnit.NANOSECONDS.toMillis(waitNanos));
         }
-        nextBlockAtNanos = Math.max(nextBlockAtNanos, System.nanoTime() - TimeUnit.SECONDS.toNanos(1)) + NANOS_PER_BLOCK;
+        nextBlockAtNanos =
+                Math.max(nextBlockAtNanos, System.nanoTime() - TimeUnit.SECONDS.toNanos(1))
+                        + NANOS_PER_BLOCK;
         var block = ByteBuffer.allocate(BLOCK_BYTES);
         int length = Math.max(0, file.read(block));
         return Arrays.copyOf(block.array(), length);

@@ -1,16 +1,16 @@
 package dev.belay.qemu;
 
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
-import dev.belay.os.Await;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.libvirt.DomainDefinition;
+import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.AccessGrants;
 import dev.belay.qemu.watchdog.WatchdogStatus;
-import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.replica.HypervisorException;
 import java.io.Closeable;
 import java.io.DataInputStream;
@@ -72,7 +72,9 @@ public final class TrialTpm implements Closeable {
     public static void requireLoadable(QemuSettings settings, VmSpec spec, Path stateFile)
             throws IOException {
         try (var tpm = new TrialTpm(settings)) {
-            setMode(Files.copy(stateFile, tpm.stateDirectory.resolve("tpm2-00.permall")), "rw-r--r--");
+            setMode(
+                    Files.copy(stateFile, tpm.stateDirectory.resolve("tpm2-00.permall")),
+                    "rw-r--r--");
             var socket = tpm.directory.resolve("tpm.sock");
             var command = TpmEmulator.command(settings, spec, socket);
             tpm.start(command, socket);
@@ -87,8 +89,14 @@ public final class TrialTpm implements Closeable {
 
     private void start(List<String> emulatorCommand, Path socket) throws IOException {
         var command = new ArrayList<>(List.of(settings.watchdog().toString()));
-        command.addAll(List.of("--socket", watchdogSocket.toString(), "--status", watchdogSocket + ".status"));
-        command.addAll(List.of("--log", logFile.toString(), "--directory", stateDirectory.toString()));
+        command.addAll(
+                List.of(
+                        "--socket",
+                        watchdogSocket.toString(),
+                        "--status",
+                        watchdogSocket + ".status"));
+        command.addAll(
+                List.of("--log", logFile.toString(), "--directory", stateDirectory.toString()));
         command.addAll(
                 List.of("--deadline", String.valueOf(BootClock.nanos() + LIFETIME.toNanos())));
         if (settings.confinement().enabled() && Confinement.findProblem(settings).isEmpty()) {
@@ -130,7 +138,9 @@ public final class TrialTpm implements Closeable {
     }
 
     private boolean hasExited() {
-        return WatchdogStatus.read(Path.of(watchdogSocket + ".status")).map(WatchdogStatus::hasExited).orElse(true);
+        return WatchdogStatus.read(Path.of(watchdogSocket + ".status"))
+                .map(WatchdogStatus::hasExited)
+                .orElse(true);
     }
 
     private String firstLogLine() throws IOException {
@@ -151,7 +161,11 @@ public final class TrialTpm implements Closeable {
         try {
             Tool.run(
                     settings.timeout(),
-                    List.of(settings.watchdog().toString(), "--tell", watchdogSocket.toString(), "kill"));
+                    List.of(
+                            settings.watchdog().toString(),
+                            "--tell",
+                            watchdogSocket.toString(),
+                            "kill"));
             Await.until(settings.timeout(), this::hasExited);
             Directories.delete(directory);
         } finally {

@@ -32,6 +32,7 @@ final class VmWorkQueue {
 
     /**
      * Runs the work asynchronously under the VM's lock.
+     *
      * @param description a verb phrase that completes the error message "Could not ..."
      */
     <T> CompletionStage<T> submit(String description, VmName vm, Work<T> work) {
@@ -103,7 +104,8 @@ final class VmWorkQueue {
                     } catch (IOException | RuntimeException | Error e) {
                         log.warn("Could not {}", description, e);
                         result.completeExceptionally(
-                                new HypervisorException("Could not " + description + ": " + e, true));
+                                new HypervisorException(
+                                        "Could not " + description + ": " + e, true));
                     }
                 });
         return result;

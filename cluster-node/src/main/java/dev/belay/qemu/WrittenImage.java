@@ -17,6 +17,7 @@ import java.util.function.LongConsumer;
 
 /**
  * The size and checksum of an image file that has been written durably.
+ *
  * @param checksum the file's SHA-256, in hexadecimal
  */
 record WrittenImage(long bytes, String checksum) {
@@ -30,6 +31,7 @@ record WrittenImage(long bytes, String checksum) {
 
     /**
      * Copies the stream to a new file and flushes the file to disk.
+     *
      * @param expectedBytes copying stops once this size has been exceeded
      * @param progress receives the number of bytes written so far, after each block
      */

@@ -23,8 +23,7 @@ import picocli.CommandLine.Spec;
             "A single server can run VMs but provides no failover. Add more machines with 'belay join'."
         })
 public final class InitCommand implements Callable<Integer> {
-    @Spec
-    private CommandSpec spec;
+    @Spec private CommandSpec spec;
 
     @Mixin private final MachineOptions machineOptions;
 
@@ -59,7 +58,10 @@ public final class InitCommand implements Callable<Integer> {
                     var self = machineOptions.nodeName();
                     var address = machineOptions.address(LocalHost::detectAddress);
                     initializeCluster(dataDir, self, address);
-                    commandLine.getErr().println(LocalHost.webConsoleHint(machineOptions.configFile(), address));
+                    commandLine
+                            .getErr()
+                            .println(
+                                    LocalHost.webConsoleHint(machineOptions.configFile(), address));
                     commandLine.getErr().println("Starting node " + self + " …");
                     commandLine.getErr().flush();
                     var out = commandLine.getOut();
@@ -75,8 +77,11 @@ public final class InitCommand implements Callable<Integer> {
         if (manualStep.isPresent()) {
             return manualStep.get() + ". Then, to add another machine: belay server add";
         }
-        var localNode = new LocalNodeClient(LocalHost.intSetting(machineOptions.configFile(), "belay.http.port"));
-        return localNode.requestWithRetry("POST", "/servers")
+        var localNode =
+                new LocalNodeClient(
+                        LocalHost.intSetting(machineOptions.configFile(), "belay.http.port"));
+        return localNode
+                .requestWithRetry("POST", "/servers")
                 .map(ticket ->
                         "On the next machine, within an hour:  belay join %s %s"
                                 .formatted(
@@ -85,7 +90,8 @@ public final class InitCommand implements Callable<Integer> {
                 .orElse("The node is not responding yet. See: journalctl -u belay-node");
     }
 
-    private void initializeCluster(Path dataDir, ServerName self, String address) throws IOException {
+    private void initializeCluster(Path dataDir, ServerName self, String address)
+            throws IOException {
         boolean useEncryption = shouldEncrypt(address);
         LocalHost.writeConfigIfMissing(machineOptions.configFile());
         (useEncryption ? TunnelPlan.BOOTSTRAP : TunnelPlan.NONE)
@@ -106,7 +112,8 @@ public final class InitCommand implements Callable<Integer> {
      */
     private boolean shouldEncrypt(String address) {
         if (requireEncryption && disableEncryption) {
-            throw new LocalHost.SetupException("--encrypted and --unencrypted are mutually exclusive");
+            throw new LocalHost.SetupException(
+                    "--encrypted and --unencrypted are mutually exclusive");
         }
         if (disableEncryption) {
             return false;
@@ -114,7 +121,8 @@ public final class InitCommand implements Callable<Integer> {
         boolean isIpv4 = TunnelSetup.resolvesToIpv4(address);
         var wireGuard = TunnelSetup.detectWireGuard(machineOptions.configFile());
         if (!requireEncryption) {
-            boolean useEncryption = isIpv4 && wireGuard.implementation() == WireGuard.Implementation.KERNEL;
+            boolean useEncryption =
+                    isIpv4 && wireGuard.implementation() == WireGuard.Implementation.KERNEL;
             if (!useEncryption) {
                 spec.commandLine()
                         .getErr()

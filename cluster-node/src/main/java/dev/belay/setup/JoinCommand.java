@@ -9,8 +9,8 @@ import dev.belay.feature.membership.JoinPort;
 import dev.belay.model.ServerName;
 import dev.belay.node.LocalTunnel;
 import dev.belay.setup.LocalHost.SetupException;
-import dev.belay.tls.Fingerprint;
 import dev.belay.tls.ClientTls;
+import dev.belay.tls.Fingerprint;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
@@ -43,8 +43,7 @@ public final class JoinCommand implements Callable<Integer> {
      */
     private static final Duration EXPECTED_READY_TIME = Duration.ofSeconds(20);
 
-    @Spec
-    private CommandSpec spec;
+    @Spec private CommandSpec spec;
 
     @Parameters(
             index = "0",
@@ -88,26 +87,37 @@ public final class JoinCommand implements Callable<Integer> {
                     TunnelSetup.removeStaleTunnel();
                     var self = machineOptions.nodeName();
                     var port = LocalHost.intSetting(configFile, "belay.cluster.join-port");
-                    var localAddress = machineOptions.address(() -> sourceAddressFor(seedAddress, port));
+                    var localAddress =
+                            machineOptions.address(() -> sourceAddressFor(seedAddress, port));
                     var tunnelDir = dataDir.resolve(LocalTunnel.DIRECTORY);
-                    var response = requestJoin(port, self, localAddress, TunnelSetup.publicKeyForJoining(configFile, tunnelDir));
+                    var response =
+                            requestJoin(
+                                    port,
+                                    self,
+                                    localAddress,
+                                    TunnelSetup.publicKeyForJoining(configFile, tunnelDir));
                     TunnelSetup.initialPlan(response, self).write(tunnelDir.resolve("peers"));
                     LocalHost.writeConfigIfMissing(configFile);
                     SavedMembers.fromJoinResponse(self, response).write(dataDir);
                     printProgress(LocalHost.webConsoleHint(configFile, localAddress));
                     printProgress("Added %s to the cluster. Starting the node …".formatted(self));
                     var out = commandLine.getOut();
-                    out.println(startNodeAndDescribeResult(self, response.getConfigList("nodes").size()));
+                    out.println(
+                            startNodeAndDescribeResult(
+                                    self, response.getConfigList("nodes").size()));
                     out.flush();
                 });
     }
 
-    private String startNodeAndDescribeResult(ServerName self, int nodeCount) throws IOException, InterruptedException {
+    private String startNodeAndDescribeResult(ServerName self, int nodeCount)
+            throws IOException, InterruptedException {
         var manualStep = LocalHost.startNode(machineOptions.configFile());
         if (manualStep.isPresent()) {
             return "%s has joined the cluster. %s".formatted(self, manualStep.get());
         }
-        var localNode = new LocalNodeClient(LocalHost.intSetting(machineOptions.configFile(), "belay.http.port"));
+        var localNode =
+                new LocalNodeClient(
+                        LocalHost.intSetting(machineOptions.configFile(), "belay.http.port"));
         if (localNode.requestWithRetry("GET", "/health/ready", EXPECTED_READY_TIME).isEmpty()) {
             var firewallHint = TunnelSetup.firewallHint(machineOptions.configFile());
             firewallHint.ifPresent(this::printProgress);
@@ -140,7 +150,8 @@ public final class JoinCommand implements Callable<Integer> {
         }
     }
 
-    private Config requestJoin(int port, ServerName self, String localAddress, Optional<String> tunnelKey)
+    private Config requestJoin(
+            int port, ServerName self, String localAddress, Optional<String> tunnelKey)
             throws IOException, InterruptedException {
         var body = ApiClient.MAPPER.createObjectNode();
         int dotIndex = token.indexOf('.');
@@ -162,10 +173,16 @@ public final class JoinCommand implements Callable<Integer> {
         var uri =
                 URI.create(
                         "https://%s:%d%s"
-                                .formatted(HostAddress.withBrackets(seedAddress), port, JoinPort.PATH));
-        var pinnedTls = ClientTls.pinnedTo(Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
+                                .formatted(
+                                        HostAddress.withBrackets(seedAddress),
+                                        port,
+                                        JoinPort.PATH));
+        var pinnedTls =
+                ClientTls.pinnedTo(Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
         try {
-            var client = new ApiClient.SingleRequestClient(REQUEST_TIMEOUT, REQUEST_TIMEOUT, Optional.of(pinnedTls));
+            var client =
+                    new ApiClient.SingleRequestClient(
+                            REQUEST_TIMEOUT, REQUEST_TIMEOUT, Optional.of(pinnedTls));
             var response = client.send("POST", uri, Optional.of(ApiClient.Content.json(body)));
             var json = response.body();
             if (response.status() == 200 && json.isObject()) {
@@ -173,7 +190,8 @@ public final class JoinCommand implements Callable<Integer> {
                 return ConfigFactory.parseString(response.text());
             }
             if (json.hasNonNull("detail") && json.hasNonNull("hint")) {
-                throw new SetupException(json.get("detail").asText() + " " + json.get("hint").asText());
+                throw new SetupException(
+                        json.get("detail").asText() + " " + json.get("hint").asText());
             }
             throw new SetupException(
                     "%s responded, but is not a Belay node that accepts join requests. Check the address"

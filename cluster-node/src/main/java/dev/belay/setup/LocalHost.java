@@ -98,7 +98,8 @@ final class LocalHost {
         if (members.isPresent()) {
             throw new SetupException(
                     "This machine is already node %s in a %d-node cluster. To start over, stop the node and empty %s"
-                            .formatted(members.get().self(), members.get().nodes().size(), dataDir));
+                            .formatted(
+                                    members.get().self(), members.get().nodes().size(), dataDir));
         }
         if (Files.exists(dataDir.resolve("node-name"))) {
             throw new SetupException(
@@ -117,7 +118,9 @@ final class LocalHost {
     }
 
     private static Config loadConfig(Path configFile) {
-        return (Files.exists(configFile) ? ConfigFactory.parseFile(configFile.toFile()) : ConfigFactory.empty())
+        return (Files.exists(configFile)
+                        ? ConfigFactory.parseFile(configFile.toFile())
+                        : ConfigFactory.empty())
                 .withFallback(ConfigFactory.parseResources("belay-defaults.conf"))
                 .resolve();
     }
@@ -125,7 +128,8 @@ final class LocalHost {
     static void writeConfigIfMissing(Path configFile) throws IOException {
         if (!Files.exists(configFile)) {
             Files.createDirectories(configFile.toAbsolutePath().getParent());
-            Files.writeString(configFile, CONFIG_TEMPLATE.formatted(Manual.pagePath("configuration.md")));
+            Files.writeString(
+                    configFile, CONFIG_TEMPLATE.formatted(Manual.pagePath("configuration.md")));
         }
     }
 
@@ -170,7 +174,9 @@ final class LocalHost {
 
     /** Returns whether a process on this machine can bind to the address. */
     static boolean isLocalAddress(String address) {
-        try (var _ = new DatagramSocket(new InetSocketAddress(HostAddress.withoutBrackets(address), 0))) {
+        try (var _ =
+                new DatagramSocket(
+                        new InetSocketAddress(HostAddress.withoutBrackets(address), 0))) {
             return true;
         } catch (IOException _) {
             return false;
@@ -199,7 +205,8 @@ final class LocalHost {
                 || !Files.exists(Path.of("/run/systemd/system"))
                 || !tryRun(List.of("systemctl", "cat", unit))) {
             return Optional.of(
-                    "Start the node now: belay node" + (isDefaultConfig ? "" : " --config " + configFile));
+                    "Start the node now: belay node"
+                            + (isDefaultConfig ? "" : " --config " + configFile));
         }
         return tryRun(List.of("systemctl", "enable", "--now", unit))
                 ? Optional.empty()
@@ -217,7 +224,8 @@ final class LocalHost {
     static String webConsoleHint(Path configFile, String address) {
         boolean isPlainHttp =
                 stringSetting(configFile, "belay.http.certificate").isEmpty()
-                        && !stringSetting(configFile, "belay.http.address").matches("127\\..*|localhost|::1");
+                        && !stringSetting(configFile, "belay.http.address")
+                                .matches("127\\..*|localhost|::1");
         return "Web console: %s://%s:%d/ (create an account first: belay user add <name> --role admin)"
                 .formatted(
                         isPlainHttp ? "http" : "https",

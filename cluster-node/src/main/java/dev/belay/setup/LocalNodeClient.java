@@ -16,7 +16,8 @@ final class LocalNodeClient {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(200);
 
-    private final ApiClient.SingleRequestClient client = new ApiClient.SingleRequestClient(REQUEST_TIMEOUT, REQUEST_TIMEOUT);
+    private final ApiClient.SingleRequestClient client =
+            new ApiClient.SingleRequestClient(REQUEST_TIMEOUT, REQUEST_TIMEOUT);
     private final String baseUrl;
 
     LocalNodeClient(int apiPort) {

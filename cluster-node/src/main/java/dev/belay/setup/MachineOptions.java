@@ -52,7 +52,9 @@ final class MachineOptions {
     }
 
     String address(AddressDetector detector) throws IOException {
-        var selectedAddress = LocalHost.requireValidAddress(address.isPresent() ? address.get() : detector.find());
+        var selectedAddress =
+                LocalHost.requireValidAddress(
+                        address.isPresent() ? address.get() : detector.find());
         if (!isLocalAddress.test(selectedAddress)) {
             throw new LocalHost.SetupException(
                     "--address: %s is not assigned to this machine. To list its addresses: ip address"

@@ -31,7 +31,8 @@ final class TunnelSetup {
     }
 
     static Optional<String> firewallHint(Path configFile) {
-        return Tunnel.firewallHint(LocalTunnel::run, LocalHost.intSetting(configFile, "belay.tunnel.port"));
+        return Tunnel.firewallHint(
+                LocalTunnel::run, LocalHost.intSetting(configFile, "belay.tunnel.port"));
     }
 
     /**
@@ -39,7 +40,9 @@ final class TunnelSetup {
      * not silently disable encryption.
      */
     static WireGuard detectWireGuard(Path configFile) {
-        return requireConclusive(LocalTunnel.detectWireGuard(LocalHost.stringSetting(configFile, "belay.tunnel.program")));
+        return requireConclusive(
+                LocalTunnel.detectWireGuard(
+                        LocalHost.stringSetting(configFile, "belay.tunnel.program")));
     }
 
     static WireGuard requireConclusive(WireGuard result) {
@@ -55,7 +58,8 @@ final class TunnelSetup {
      * Returns this machine's public key, or empty if WireGuard is unavailable. The key is created
      * on first use.
      */
-    static Optional<String> publicKeyForJoining(Path configFile, Path tunnelDir) throws IOException {
+    static Optional<String> publicKeyForJoining(Path configFile, Path tunnelDir)
+            throws IOException {
         return detectWireGuard(configFile).isAvailable()
                 ? Optional.of(TunnelKey.loadOrCreate(tunnelDir.resolve("key")).publicKey())
                 : Optional.empty();

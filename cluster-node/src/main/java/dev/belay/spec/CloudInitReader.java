@@ -1,7 +1,7 @@
 package dev.belay.spec;
 
-import dev.belay.input.NicAddresses;
 import dev.belay.input.FieldReader;
+import dev.belay.input.NicAddresses;
 import dev.belay.model.spec.CloudInit;
 import dev.belay.model.spec.CloudNetwork;
 import dev.belay.model.spec.VmSpec;
@@ -44,12 +44,14 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
                         text -> HOSTNAME.matcher(text).matches());
         var keys =
                 fields
-                        .oneOrMore("sshKeys", MAX_SSH_KEYS, element -> SshKeys.read(fields, element))
+                        .oneOrMore(
+                                "sshKeys", MAX_SSH_KEYS, element -> SshKeys.read(fields, element))
                         .stream()
                         .flatMap(List::stream)
                         .toList();
         var userData =
-                fields.multilineText("userData", MAX_BYTES).flatMap(text -> UserData.read(fields, text));
+                fields.multilineText("userData", MAX_BYTES)
+                        .flatMap(text -> UserData.read(fields, text));
         var network = readNetwork(vm, fields);
         var instanceId = fields.text("instance", MAX_INSTANCE_LENGTH);
         fields.rejectUnknownFields();
@@ -78,10 +80,15 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
                         100,
                         "an IP address with its prefix length, like 192.0.2.7/24 (omit it for DHCP)",
                         CloudInitReader::isCidr);
-        var gateway = fields.text("gateway", 100, "an IP address like 192.0.2.1", NicAddresses::isIpAddress);
+        var gateway =
+                fields.text(
+                        "gateway", 100, "an IP address like 192.0.2.1", NicAddresses::isIpAddress);
         var dns =
                 fields
-                        .oneOrMore("dns", MAX_DNS_SERVERS, element -> Optional.of(element.node().asText()))
+                        .oneOrMore(
+                                "dns",
+                                MAX_DNS_SERVERS,
+                                element -> Optional.of(element.node().asText()))
                         .stream()
                         .flatMap(text -> Stream.of(text.strip().split("[,\\s]+")))
                         .toList();
@@ -89,7 +96,8 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
             fields.addError("dns", "expected up to %d IP addresses".formatted(MAX_DNS_SERVERS));
         }
         var config = fields.multilineText("networkConfig", MAX_BYTES);
-        config.flatMap(UserData::findNetworkConfigProblem).ifPresent(reason -> fields.addError("networkConfig", reason));
+        config.flatMap(UserData::findNetworkConfigProblem)
+                .ifPresent(reason -> fields.addError("networkConfig", reason));
         if (!fields.has("address") && (gateway.isPresent() || !dns.isEmpty())) {
             fields.addError("address", "missing; required when gateway or dns is set");
         }
@@ -97,7 +105,8 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
             fields.addError("address", "specify either address or networkConfig, not both");
         }
         if (address.isPresent() && vm.isEmptyList("nics")) {
-            fields.addError("address", "the VM has no NIC to assign it to; add nics: [{bridge: br0}]");
+            fields.addError(
+                    "address", "the VM has no NIC to assign it to; add nics: [{bridge: br0}]");
         }
         if (address.isPresent()
                 && gateway.isPresent()
@@ -130,7 +139,8 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
                     cloudInit
                             .userData()
                             .flatMap(UserData::findProblem)
-                            .ifPresent(reason -> warnings.add("cloudInit.userData: " + reason + "."));
+                            .ifPresent(
+                                    reason -> warnings.add("cloudInit.userData: " + reason + "."));
                     for (int i = 0; i < cloudInit.sshKeys().size(); i++) {
                         var field = "cloudInit.sshKeys[%d]: ".formatted(i);
                         SshKeys.findProblem(cloudInit.sshKeys().get(i))
@@ -144,8 +154,8 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
         }
         spec.cloudNetwork()
                 .address()
-                .ifPresent(
-                        cidr -> warnings.addAll(subnetWarnings(cidr, spec.cloudNetwork().gateway())));
+                .ifPresent(cidr ->
+                        warnings.addAll(subnetWarnings(cidr, spec.cloudNetwork().gateway())));
         return warnings;
     }
 

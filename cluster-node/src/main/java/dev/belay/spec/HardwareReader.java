@@ -19,7 +19,8 @@ final class HardwareReader {
             Pattern.compile("(?i)auto|none|\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
     /** Excludes commas, which would allow injecting other QEMU options. */
-    private static final Pattern CPU_MODEL_PATTERN = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
+    private static final Pattern CPU_MODEL_PATTERN =
+            Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
 
     private static final String FLAG_SEPARATOR = ", ?\\+";
 
@@ -34,9 +35,14 @@ final class HardwareReader {
                         400,
                         "auto, x86-64-v2, x86-64-v3, host, a QEMU CPU model such as EPYC, or none (the server's setting); set the number of CPUs with cpus",
                         text -> isValidCpuModel(text.split(FLAG_SEPARATOR, -1)[0]));
-        var modelAndFlags = cpu.map(text -> List.of(text.split(FLAG_SEPARATOR, -1))).orElse(List.of());
+        var modelAndFlags =
+                cpu.map(text -> List.of(text.split(FLAG_SEPARATOR, -1))).orElse(List.of());
         var timeZone =
-                vm.text("timeZone", 100, "a time zone such as America/New_York", TIME_ZONES::contains);
+                vm.text(
+                        "timeZone",
+                        100,
+                        "a time zone such as America/New_York",
+                        TIME_ZONES::contains);
         if (timeZone.isPresent() && guestOs != GuestOs.WINDOWS) {
             vm.addError(
                     "timeZone",
@@ -65,12 +71,14 @@ final class HardwareReader {
                         ? vm.oneOrMore(
                                 "cpuFlags",
                                 CpuFlags.ALL.size() + 1,
-                                element -> parseCpuFlag(vm, element.field(), element.node().asText()))
+                                element ->
+                                        parseCpuFlag(vm, element.field(), element.node().asText()))
                         : List.of(Hardware.AUTO);
         return Optional.of(
                 Stream.concat(
                                 listedFlags.stream(),
-                                inlineFlags.stream().flatMap(text -> parseCpuFlag(vm, "cpu", text).stream()))
+                                inlineFlags.stream()
+                                        .flatMap(text -> parseCpuFlag(vm, "cpu", text).stream()))
                         .toList());
     }
 
@@ -83,7 +91,9 @@ final class HardwareReader {
             vm.addError(
                     field,
                     "unsupported CPU flag '%s'; expected auto, none or any of %s"
-                            .formatted(FieldReader.toDisplayText(text), String.join(", ", CpuFlags.ALL)));
+                            .formatted(
+                                    FieldReader.toDisplayText(text),
+                                    String.join(", ", CpuFlags.ALL)));
         }
         return Optional.empty();
     }

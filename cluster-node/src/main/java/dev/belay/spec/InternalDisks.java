@@ -19,13 +19,20 @@ final class InternalDisks {
 
     /**
      * Returns the user's disks, followed by the internal disks that the VM needs.
+     *
      * @param vm collects any errors
      */
     static List<DiskSpec> addTo(
             List<DiskSpec> declaredDisks, Firmware firmware, Hardware hardware, FieldReader vm) {
-        var disks = new ArrayList<>(declaredDisks.stream().filter(disk -> !disk.isInternal()).toList());
+        var disks =
+                new ArrayList<>(declaredDisks.stream().filter(disk -> !disk.isInternal()).toList());
         boolean usesSecureBoot = firmware == Firmware.UEFI_SECURE;
-        checkForConflicts(declaredDisks, DiskSpec.UEFI_VARIABLES, usesSecureBoot, "firmware: uefi-secure", vm);
+        checkForConflicts(
+                declaredDisks,
+                DiskSpec.UEFI_VARIABLES,
+                usesSecureBoot,
+                "firmware: uefi-secure",
+                vm);
         checkForConflicts(declaredDisks, DiskSpec.TPM_STATE, hardware.hasTpm(), "tpm: yes", vm);
         int userDiskCount = disks.size();
         if (usesSecureBoot) {
@@ -51,7 +58,11 @@ final class InternalDisks {
     }
 
     private static void checkForConflicts(
-            List<DiskSpec> declaredDisks, DiskSpec internalDisk, boolean isNeeded, String setting, FieldReader vm) {
+            List<DiskSpec> declaredDisks,
+            DiskSpec internalDisk,
+            boolean isNeeded,
+            String setting,
+            FieldReader vm) {
         for (int i = 0; i < declaredDisks.size(); i++) {
             var disk = declaredDisks.get(i);
             var field = "disks[%d]".formatted(i);

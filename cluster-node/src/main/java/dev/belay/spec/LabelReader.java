@@ -15,7 +15,8 @@ public final class LabelReader {
     private static final int MAX_DESCRIPTION_LENGTH = 1000;
     private static final int MAX_LABEL_LENGTH = 40;
     public static final int MAX_ENTRIES = 16;
-    private static final String LABEL_FORMAT_DESCRIPTION = "1 to 40 letters, digits, '.', '_' or '-'";
+    private static final String LABEL_FORMAT_DESCRIPTION =
+            "1 to 40 letters, digits, '.', '_' or '-'";
     private static final Pattern LABEL_PATTERN = Pattern.compile("[\\p{L}\\p{N}._-]{1,40}");
 
     private LabelReader() {}
@@ -28,7 +29,10 @@ public final class LabelReader {
 
     public static List<String> readTags(FieldReader vm) {
         return readList(
-                vm, "tags", LABEL_FORMAT_DESCRIPTION, text -> Optional.of(text).filter(LABEL_PATTERN.asMatchPredicate()));
+                vm,
+                "tags",
+                LABEL_FORMAT_DESCRIPTION,
+                text -> Optional.of(text).filter(LABEL_PATTERN.asMatchPredicate()));
     }
 
     public static List<VmName> readStartAfter(FieldReader vm) {
@@ -49,7 +53,10 @@ public final class LabelReader {
         return fields.isEmptyText("apart")
                 ? Optional.empty()
                 : fields.text(
-                        "apart", MAX_LABEL_LENGTH, LABEL_FORMAT_DESCRIPTION, text -> LABEL_PATTERN.matcher(text).matches());
+                        "apart",
+                        MAX_LABEL_LENGTH,
+                        LABEL_FORMAT_DESCRIPTION,
+                        text -> LABEL_PATTERN.matcher(text).matches());
     }
 
     private static <T> List<T> readList(
@@ -66,7 +73,8 @@ public final class LabelReader {
                                         "expected %s, but got '%s'"
                                                 .formatted(
                                                         expected,
-                                                        FieldReader.toDisplayText(element.node().asText())));
+                                                        FieldReader.toDisplayText(
+                                                                element.node().asText())));
                             }
                             return value;
                         })

@@ -12,6 +12,7 @@ final class NameSuggestion {
     /**
      * Returns a suffix for an error message, such as {@code "; 'web-1' would be valid"}, or "" if
      * there is no suggestion.
+     *
      * @param prefix the text to prepend if the name starts with a digit
      */
     static String of(String name, String prefix) {
@@ -24,8 +25,10 @@ final class NameSuggestion {
         if (normalized.isEmpty()) {
             return "";
         }
-        var prefixed = Character.isDigit(normalized.charAt(0)) ? prefix + "-" + normalized : normalized;
-        var truncated = prefixed.substring(0, Math.min(MAX_LENGTH, prefixed.length())).replaceAll("-$", "");
+        var prefixed =
+                Character.isDigit(normalized.charAt(0)) ? prefix + "-" + normalized : normalized;
+        var truncated =
+                prefixed.substring(0, Math.min(MAX_LENGTH, prefixed.length())).replaceAll("-$", "");
         return "; '" + truncated + "' would be valid";
     }
 }

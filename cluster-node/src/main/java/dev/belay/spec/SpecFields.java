@@ -6,11 +6,11 @@ import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.ser.std.StdSerializer;
 import dev.belay.http.Json;
-import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.Ipv6;
 import dev.belay.model.spec.Slots;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
 import java.util.List;
@@ -30,7 +30,8 @@ public final class SpecFields {
             List.of("secureBoot2023", "fastPath", "preallocate", "vhost");
 
     /** All fields with null or empty values, as shown for a VM that does not exist. */
-    private static final ObjectNode EMPTY_FIELDS = clearValues(of(VmSpec.of(new VmName("none"), 0)));
+    private static final ObjectNode EMPTY_FIELDS =
+            clearValues(of(VmSpec.of(new VmName("none"), 0)));
 
     /**
      * The fields that the API returns in addition to a VM's specification. {@code OpenApiTest}

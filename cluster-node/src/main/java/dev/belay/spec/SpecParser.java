@@ -99,7 +99,9 @@ public final class SpecParser {
                 case Parsed(var spec) -> specs.add(spec);
                 case InvalidFields(var vmErrors) ->
                         vmErrors.forEach(error ->
-                                errors.add(new FieldError(name + "." + error.field(), error.reason())));
+                                errors.add(
+                                        new FieldError(
+                                                name + "." + error.field(), error.reason())));
                 case ParsedList _, Malformed _ ->
                         throw new IllegalStateException("Unexpected parse result for a single VM");
             }

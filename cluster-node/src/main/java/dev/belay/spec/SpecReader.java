@@ -1,31 +1,31 @@
 package dev.belay.spec;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.input.NicAddresses;
 import dev.belay.input.Amounts;
-import dev.belay.input.EnumChoice;
 import dev.belay.input.DocumentParser;
+import dev.belay.input.EnumChoice;
 import dev.belay.input.FieldReader;
 import dev.belay.input.FieldReader.Element;
-import dev.belay.model.spec.NicModel;
+import dev.belay.input.NicAddresses;
+import dev.belay.model.ClusterImage;
+import dev.belay.model.FieldError;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.CloudNetwork;
-import dev.belay.model.ClusterImage;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.FieldError;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Ipv6;
 import dev.belay.model.spec.KernelBoot;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Placement;
-import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.ShutdownPolicy;
 import dev.belay.model.spec.Slots;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -62,7 +62,8 @@ public final class SpecReader {
     public static final String PATH_FORMAT_DESCRIPTION =
             "an absolute path on the server, like /srv/vms/web.qcow2";
     static final Pattern DEVICE_NAME_PATTERN = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
-    public static final Pattern BRIDGE_NAME_PATTERN = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
+    public static final Pattern BRIDGE_NAME_PATTERN =
+            Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
 
     /** All fields that {@code vm show --json} prints. */
     private static final Set<String> API_OUTPUT_FIELDS =
@@ -103,7 +104,10 @@ public final class SpecReader {
         var boot = readBoot();
         var disks = vm.list("disks", MAX_DISKS, this::readDisk);
         checkUnique("disks", disks.stream().map(DiskSpec::name).toList());
-        if (disks.isEmpty() && !vm.has("kernel") && !vm.hasError("kernel") && !vm.hasError("disks")) {
+        if (disks.isEmpty()
+                && !vm.has("kernel")
+                && !vm.hasError("kernel")
+                && !vm.hasError("disks")) {
             vm.addError(
                     "disks",
                     "at least one disk is required, because a VM boots from its first disk unless kernel and initrd are set");
@@ -194,7 +198,12 @@ public final class SpecReader {
 
     private Optional<Integer> readLatencyBudget() {
         var field = "latencyBudgetMillis";
-        int millis = vm.number(field, MIN_LATENCY_BUDGET_MILLIS, MAX_LATENCY_BUDGET_MILLIS, Optional.of(0));
+        int millis =
+                vm.number(
+                        field,
+                        MIN_LATENCY_BUDGET_MILLIS,
+                        MAX_LATENCY_BUDGET_MILLIS,
+                        Optional.of(0));
         return Optional.of(millis).filter(_ -> vm.has(field));
     }
 
@@ -234,7 +243,8 @@ public final class SpecReader {
                     }
                     fields.addError(
                             element.field(),
-                            "expected a server name, but got " + DocumentParser.describeValue(element.node()));
+                            "expected a server name, but got "
+                                    + DocumentParser.describeValue(element.node()));
                     return Optional.empty();
                 });
     }
@@ -254,9 +264,13 @@ public final class SpecReader {
             return Optional.empty();
         }
         if (!vm.has("initrd")) {
-            vm.addError("initrd", "missing; required when kernel is set. Specify " + PATH_FORMAT_DESCRIPTION);
+            vm.addError(
+                    "initrd",
+                    "missing; required when kernel is set. Specify " + PATH_FORMAT_DESCRIPTION);
         }
-        return kernel.flatMap(kernelPath -> initrd.map(initrdPath -> new KernelBoot(kernelPath, initrdPath, commandLine.orElse(""))));
+        return kernel.flatMap(kernelPath ->
+                initrd.map(initrdPath ->
+                        new KernelBoot(kernelPath, initrdPath, commandLine.orElse(""))));
     }
 
     private Optional<DiskSpec> readDisk(Element element) {
@@ -271,7 +285,10 @@ public final class SpecReader {
             device.addError(
                     "name",
                     "expected %s, but got '%s'%s"
-                            .formatted(expected, FieldReader.toDisplayText(name), NameSuggestion.of(name, deviceType)));
+                            .formatted(
+                                    expected,
+                                    FieldReader.toDisplayText(name),
+                                    NameSuggestion.of(name, deviceType)));
         }
         return name;
     }
@@ -297,7 +314,9 @@ public final class SpecReader {
                     "not allowed for a mirrored disk, which Belay stores in each server's data directory; specify image (the initial contents) or sizeMiB");
         }
         if (!hasFile && explicitKind.isPresent() && !kind.isCreatedByBelay()) {
-            disk.addError("path", "missing; a %s disk needs %s".formatted(label(kind), PATH_FORMAT_DESCRIPTION));
+            disk.addError(
+                    "path",
+                    "missing; a %s disk needs %s".formatted(label(kind), PATH_FORMAT_DESCRIPTION));
         }
         var bus = disk.choice("bus", EnumChoice.DISK_BUS).orElse(DiskBus.VIRTIO);
         var size = readSize(disk, kind, hasFile || bus == DiskBus.FLASH);
@@ -354,7 +373,8 @@ public final class SpecReader {
                                 disk.addError(
                                         "format",
                                         "must be %s, not '%s'; convert other formats with: qemu-img convert -O qcow2 <file> <new file>"
-                                                .formatted(expected, FieldReader.toDisplayText(text)));
+                                                .formatted(
+                                                        expected, FieldReader.toDisplayText(text)));
                             }
                             return isSupported;
                         });
@@ -424,17 +444,22 @@ public final class SpecReader {
         return readLocation(fields, field, false);
     }
 
-    private static Optional<String> readLocation(FieldReader fields, String field, boolean allowsImageName) {
+    private static Optional<String> readLocation(
+            FieldReader fields, String field, boolean allowsImageName) {
         return fields.text(field, MAX_PATH_LENGTH)
                 .filter(text -> {
-                    boolean isImageName = allowsImageName && ClusterImage.NAME_PATTERN.matcher(text).matches();
+                    boolean isImageName =
+                            allowsImageName && ClusterImage.NAME_PATTERN.matcher(text).matches();
                     if (isImageName || (text.startsWith("/") && !text.endsWith("/"))) {
                         return true;
                     }
                     fields.addError(
                             field,
                             "expected %s, but got '%s'%s"
-                                    .formatted(PATH_FORMAT_DESCRIPTION, FieldReader.toDisplayText(text), urlHint(text)));
+                                    .formatted(
+                                            PATH_FORMAT_DESCRIPTION,
+                                            FieldReader.toDisplayText(text),
+                                            urlHint(text)));
                     return false;
                 });
     }
@@ -457,7 +482,11 @@ public final class SpecReader {
     }
 
     private static <T> Optional<T> parseName(
-            FieldReader fields, String field, String text, Function<String, T> constructor, String suggestion) {
+            FieldReader fields,
+            String field,
+            String text,
+            Function<String, T> constructor,
+            String suggestion) {
         if (text.isEmpty() && !field.contains("[")) {
             // The error was already recorded when the field was read.
             return Optional.empty();

@@ -82,7 +82,8 @@ final class SshKeys {
 
     /** Returns why the key will not work for logging in, or empty if it looks valid. */
     static Optional<String> findProblem(String line) {
-        return KEY_PATTERN.matcher(line)
+        return KEY_PATTERN
+                .matcher(line)
                 .results()
                 .findFirst()
                 .flatMap(key -> {
@@ -92,16 +93,19 @@ final class SshKeys {
                         return Optional.of(
                                 "current OpenSSH does not accept this type in authorized_keys. Create a key with ssh-keygen -t ed25519");
                     }
-                    if (keyFields.size() != FIELD_COUNT_BY_TYPE.get(type) || !keyFields.getFirst().equals(type)) {
+                    if (keyFields.size() != FIELD_COUNT_BY_TYPE.get(type)
+                            || !keyFields.getFirst().equals(type)) {
                         return Optional.of(
                                 "the key is truncated or damaged and will not work. Copy the whole line from the .pub file again");
                     }
                     return Optional.of(
                                     "several keys are on one line, and only the first is used. Put each key in a separate list entry")
                             .filter(_ ->
-                                    KEY_PATTERN.matcher(line.substring(key.end()))
+                                    KEY_PATTERN
+                                            .matcher(line.substring(key.end()))
                                             .results()
-                                            .anyMatch(nextKey -> nextKey.group(2).startsWith("AAAA")));
+                                            .anyMatch(nextKey ->
+                                                    nextKey.group(2).startsWith("AAAA")));
                 });
     }
 

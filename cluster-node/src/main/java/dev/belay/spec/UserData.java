@@ -47,7 +47,9 @@ final class UserData {
      */
     static Optional<String> read(FieldReader fields, String rawText) {
         var text = rawText.replaceFirst("^\uFEFF", "").stripLeading();
-        if (Stream.concat(UNCHECKED_HEADERS.stream(), Stream.of("#", "content-type:", "mime-version:"))
+        if (Stream.concat(
+                        UNCHECKED_HEADERS.stream(),
+                        Stream.of("#", "content-type:", "mime-version:"))
                 .anyMatch(text.toLowerCase(Locale.ROOT)::startsWith)) {
             return Optional.of(text);
         }
@@ -94,7 +96,10 @@ final class UserData {
         return checkYaml(
                 text,
                 rootEntries -> {
-                    var entries = rootEntries.get("network") instanceof MappingNode inner ? entriesOf(inner) : rootEntries;
+                    var entries =
+                            rootEntries.get("network") instanceof MappingNode inner
+                                    ? entriesOf(inner)
+                                    : rootEntries;
                     boolean isValid =
                             scalar(entries, "config").equals("disabled")
                                     || (scalar(entries, "version").equals("1")

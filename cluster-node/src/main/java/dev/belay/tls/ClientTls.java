@@ -25,13 +25,14 @@ import javax.net.ssl.X509ExtendedTrustManager;
  * Creates client-side TLS contexts that trust either a set of CAs or a single pinned certificate.
  */
 public final class ClientTls {
-    private static final int TIMEOUT_MILLIS = 10_000; 
+    private static final int TIMEOUT_MILLIS = 10_000;
 
     private ClientTls() {}
 
     /**
      * Returns a context that trusts the certificates in a PEM file. If no file is given, it trusts
      * the operating system's CA bundle. If that bundle is missing too, it uses the JDK's defaults.
+     *
      * @throws IllegalStateException if the certificates cannot be loaded
      */
     public static SSLContext fromCaFile(Optional<Path> file) {
@@ -70,7 +71,8 @@ public final class ClientTls {
      * Connects to a node and returns the fingerprint of its certificate, or empty if the given
      * context already trusts the certificate.
      */
-    public static Optional<Fingerprint> findUntrustedFingerprint(URI node, SSLContext sslContext) throws IOException {
+    public static Optional<Fingerprint> findUntrustedFingerprint(URI node, SSLContext sslContext)
+            throws IOException {
         try {
             handshake(node, sslContext);
             return Optional.empty();
@@ -87,7 +89,8 @@ public final class ClientTls {
             socket.setSoTimeout(TIMEOUT_MILLIS);
             var tlsSocket =
                     (SSLSocket)
-                            sslContext.getSocketFactory()
+                            sslContext
+                                    .getSocketFactory()
                                     .createSocket(socket, node.getHost(), node.getPort(), true);
             var parameters = tlsSocket.getSSLParameters();
             parameters.setEndpointIdentificationAlgorithm("HTTPS");
@@ -126,7 +129,8 @@ public final class ClientTls {
             var actual = Fingerprint.of(chain[0]);
             presentedFingerprint = Optional.of(actual);
             if (expected.filter(pinned -> !pinned.equals(actual)).isPresent()) {
-                throw new CertificateException("fingerprint mismatch: the node presented " + actual);
+                throw new CertificateException(
+                        "fingerprint mismatch: the node presented " + actual);
             }
         }
 
@@ -172,7 +176,8 @@ public final class ClientTls {
         }
     }
 
-    private static SSLContext createContext(Path file) throws GeneralSecurityException, IOException {
+    private static SSLContext createContext(Path file)
+            throws GeneralSecurityException, IOException {
         var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         factory.init(loadTrustStore(file));
         var context = SSLContext.getInstance("TLS");

@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 
 /**
  * A hash that securely identifies a certificate and is short enough to compare by eye.
+ *
  * @param value the first 128 bits of the certificate's SHA-256 hash, in base 36
  */
 public record Fingerprint(String value) {
@@ -20,7 +21,8 @@ public record Fingerprint(String value) {
         try {
             var hash = Sha256.newDigest().digest(certificate.getEncoded());
             return new Fingerprint(
-                    new BigInteger(1, Arrays.copyOf(hash, HASH_BYTES)).toString(Character.MAX_RADIX));
+                    new BigInteger(1, Arrays.copyOf(hash, HASH_BYTES))
+                            .toString(Character.MAX_RADIX));
         } catch (CertificateEncodingException e) {
             throw new IllegalStateException(
                     "Cannot compute the certificate's SHA-256 fingerprint", e);

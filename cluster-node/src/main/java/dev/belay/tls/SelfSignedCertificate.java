@@ -76,10 +76,11 @@ public final class SelfSignedCertificate {
 
     /**
      * Loads the certificate, or creates a new one if it is missing, corrupt or due for renewal.
+     *
      * @param address the address at which clients reach the node
      */
-    public static SelfSignedCertificate loadOrCreate(Path directory, String nodeName, String address, Instant now)
-            throws IOException {
+    public static SelfSignedCertificate loadOrCreate(
+            Path directory, String nodeName, String address, Instant now) throws IOException {
         var file = directory.resolve(KEY_STORE_FILE);
         try {
             var existingStore = read(file);
@@ -97,7 +98,8 @@ public final class SelfSignedCertificate {
         }
     }
 
-    private static boolean isValidBeyondRenewalMargin(KeyStore store, Instant now) throws GeneralSecurityException {
+    private static boolean isValidBeyondRenewalMargin(KeyStore store, Instant now)
+            throws GeneralSecurityException {
         return store.getCertificate(ALIAS) instanceof X509Certificate certificate
                 && certificate.getNotAfter().toInstant().isAfter(now.plus(RENEWAL_MARGIN));
     }
@@ -141,7 +143,8 @@ public final class SelfSignedCertificate {
         var algorithm = new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256);
         var subject = commonName("Belay on " + nodeName);
         var tbsGenerator = new V3TBSCertificateGenerator();
-        tbsGenerator.setSerialNumber(new ASN1Integer(new BigInteger(SERIAL_BITS, new SecureRandom())));
+        tbsGenerator.setSerialNumber(
+                new ASN1Integer(new BigInteger(SERIAL_BITS, new SecureRandom())));
         tbsGenerator.setIssuer(subject);
         tbsGenerator.setSubject(subject);
         tbsGenerator.setStartDate(new Time(Date.from(now.minus(BACKDATING))));
@@ -179,7 +182,8 @@ public final class SelfSignedCertificate {
         return (X509Certificate)
                 CertificateFactory.getInstance("X.509")
                         .generateCertificate(
-                                new ByteArrayInputStream(new DERSequence(fields).getEncoded("DER")));
+                                new ByteArrayInputStream(
+                                        new DERSequence(fields).getEncoded("DER")));
     }
 
     private static X500Name commonName(String text) {

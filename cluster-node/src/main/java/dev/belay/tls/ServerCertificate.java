@@ -28,10 +28,11 @@ public final class ServerCertificate {
 
     /**
      * Creates a server-side TLS context.
+     *
      * @param certificateFile a file with the server's certificate, followed by any intermediate
-     * certificates
+     *     certificates
      * @throws IllegalArgumentException if a file is malformed or the key does not match the
-     * certificate
+     *     certificate
      */
     public static SSLContext read(Path certificateFile, Path keyFile) throws IOException {
         var chain = readChain(certificateFile);

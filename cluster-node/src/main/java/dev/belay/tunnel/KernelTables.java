@@ -35,7 +35,10 @@ final class KernelTables {
         var request = ByteBuffer.allocate(length).order(ByteOrder.nativeOrder());
         request.putInt(length).putShort(GET_TABLE).putShort(NLM_F_REQUEST).putInt(1).putInt(0);
         request.put(FAMILY_INET).put((byte) 0).putShort((short) 0);
-        request.putShort((short) (4 + name.length)).putShort(NFTA_TABLE_NAME).put(name).position(length);
+        request.putShort((short) (4 + name.length))
+                .putShort(NFTA_TABLE_NAME)
+                .put(name)
+                .position(length);
         try (var socket = KernelSocket.open(AF_NETLINK, NETLINK_NETFILTER)) {
             socket.setReceiveTimeout(TIMEOUT);
             socket.send(request.flip(), 0, ByteBuffer.allocate(0));

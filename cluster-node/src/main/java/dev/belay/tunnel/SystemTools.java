@@ -7,6 +7,7 @@ import java.util.List;
 public interface SystemTools {
     /**
      * The outcome of a command.
+     *
      * @param output standard output and standard error combined
      */
     record Result(boolean ok, String output) {}

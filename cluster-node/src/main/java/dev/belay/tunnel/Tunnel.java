@@ -57,6 +57,7 @@ public final class Tunnel {
 
     /**
      * The local configuration of the tunnel.
+     *
      * @param directory holds this node's key and its peer list
      * @param address supplies this node's address, which may require a lookup
      * @param port the UDP port that all nodes use for the tunnel
@@ -115,7 +116,11 @@ public final class Tunnel {
         this.tools = tools;
         this.device =
                 new TunnelDevice(
-                        tools, settings.port(), settings.joinPort(), settings.userspaceProgram(), settings.address());
+                        tools,
+                        settings.port(),
+                        settings.joinPort(),
+                        settings.userspaceProgram(),
+                        settings.address());
         this.firewall = firewall;
     }
 
@@ -335,21 +340,25 @@ public final class Tunnel {
                                 .formatted(port));
     }
 
-
     /**
      * Returns the peers that are no longer cluster members; see {@link TunnelPlan#removedPeers}.
      */
-    public synchronized Set<ServerName> removedPeers(EncryptionState clusterState, Collection<ServerName> nodes) {
+    public synchronized Set<ServerName> removedPeers(
+            EncryptionState clusterState, Collection<ServerName> nodes) {
         return plan.removedPeers(clusterState, nodes);
     }
 
     /**
      * Takes the next step, if any, toward the encryption state in the journal.
+     *
      * @param otherNodes the nodes from which this node should accept traffic
      * @param allNodesUp whether all nodes are up, and are therefore reading the journal
      */
     public synchronized void advance(
-            ServerName self, EncryptionState clusterState, Collection<ServerName> otherNodes, boolean allNodesUp) {
+            ServerName self,
+            EncryptionState clusterState,
+            Collection<ServerName> otherNodes,
+            boolean allNodesUp) {
         if (key.isEmpty()) {
             return;
         }
@@ -361,8 +370,14 @@ public final class Tunnel {
             return;
         }
         rotateKeyIfRequested(self, clusterState, allNodesUp);
-        boolean hasPlaintextPeers = clusterState.enabled() && plan.peers().stream().anyMatch(peer -> !peer.sendEncrypted());
-        var newPlan = plan.advance(clusterState, otherNodes, hasPlaintextPeers && isPlanApplied ? reachablePeerKeys() : List.of());
+        boolean hasPlaintextPeers =
+                clusterState.enabled()
+                        && plan.peers().stream().anyMatch(peer -> !peer.sendEncrypted());
+        var newPlan =
+                plan.advance(
+                        clusterState,
+                        otherNodes,
+                        hasPlaintextPeers && isPlanApplied ? reachablePeerKeys() : List.of());
         if (newPlan.equals(plan)) {
             return;
         }
@@ -389,14 +404,16 @@ public final class Tunnel {
      * have had time to read the new key. If this node is the journal leader, a node that missed the
      * key would have no way to obtain it later.
      */
-    private void rotateKeyIfRequested(ServerName self, EncryptionState clusterState, boolean allNodesUp) {
+    private void rotateKeyIfRequested(
+            ServerName self, EncryptionState clusterState, boolean allNodesUp) {
         try {
             if (nextKey.isEmpty() && clusterState.pendingRenewals().contains(self)) {
                 nextKey = Optional.of(TunnelKey.loadOrCreate(settings.nextKeyFile()));
             }
             boolean isPublished =
                     nextKey.isPresent()
-                            && clusterState.keyOf(self)
+                            && clusterState
+                                    .keyOf(self)
                                     .flatMap(NodeKey::nextKey)
                                     .equals(nextKey.map(TunnelKey::publicKey));
             pollsWithNextKey = isPublished && allNodesUp ? pollsWithNextKey + 1 : 0;
@@ -427,7 +444,8 @@ public final class Tunnel {
                                         .isPresent())
                         .toList();
         // Exclude misrouted peers, because a probe that bypasses the tunnel would succeed too.
-        var misroutedPeers = connectedPeers.isEmpty() ? connectedPeers : device.misroutedPeers(connectedPeers);
+        var misroutedPeers =
+                connectedPeers.isEmpty() ? connectedPeers : device.misroutedPeers(connectedPeers);
         return connectedPeers.stream()
                 .filter(peer -> !misroutedPeers.contains(peer))
                 .filter(this::probe)
@@ -466,7 +484,8 @@ public final class Tunnel {
      * Returns the public key and tunnel state that this node publishes. The result is empty if the
      * node has no key, for example because its disk is full.
      */
-    public synchronized Optional<NodeKey> nodeKey(ServerName self, int otherNodeCount, boolean encryptionEnabled) {
+    public synchronized Optional<NodeKey> nodeKey(
+            ServerName self, int otherNodeCount, boolean encryptionEnabled) {
         boolean encryptsToAll =
                 otherNodeCount == 0
                         ? encryptionEnabled

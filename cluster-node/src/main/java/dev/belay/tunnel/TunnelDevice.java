@@ -64,7 +64,8 @@ final class TunnelDevice {
             Pattern.compile("(?m)^(\\S+) (via \\S+ )?dev (\\S+) .*?src (\\S+)");
 
     /** Matches the output of {@code ip route get} with a source address. */
-    private static final Pattern ROUTE_FROM_SOURCE = Pattern.compile("(?m)^(\\S+) from \\S+ .*?\\bdev (\\S+)");
+    private static final Pattern ROUTE_FROM_SOURCE =
+            Pattern.compile("(?m)^(\\S+) from \\S+ .*?\\bdev (\\S+)");
 
     /**
      * Marks Belay's rules and routes as created by the kernel. Otherwise systemd-networkd would
@@ -84,6 +85,7 @@ final class TunnelDevice {
 
     /**
      * WireGuard's state for one peer.
+     *
      * @param hasHandshake whether a session key has been negotiated
      */
     record PeerStatus(boolean hasHandshake, long receivedBytes) {}
@@ -98,11 +100,17 @@ final class TunnelDevice {
 
     /**
      * Creates the object without changing the kernel.
+     *
      * @param joinPort a TCP port that bypasses the tunnel, because a joining machine has no tunnel
-     * yet and may reuse a node's address
+     *     yet and may reuse a node's address
      * @param userspaceProgram the WireGuard implementation to use if the kernel has none
      */
-    TunnelDevice(SystemTools tools, int port, int joinPort, String userspaceProgram, Supplier<String> localAddress) {
+    TunnelDevice(
+            SystemTools tools,
+            int port,
+            int joinPort,
+            String userspaceProgram,
+            Supplier<String> localAddress) {
         this.tools = tools;
         this.port = port;
         this.joinPort = joinPort;
@@ -133,12 +141,14 @@ final class TunnelDevice {
                 "ip",
                 "-batch",
                 "-");
-        allowAsymmetricRouting(directRoutes.values().stream().map(DirectRoute::nic).distinct().toList());
+        allowAsymmetricRouting(
+                directRoutes.values().stream().map(DirectRoute::nic).distinct().toList());
         installRoutes(peers, directRoutes, Math.max(MIN_MTU, mtu));
     }
 
     private int mtu() {
-        return appliedRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU) - MAX_OVERHEAD_BYTES;
+        return appliedRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU)
+                - MAX_OVERHEAD_BYTES;
     }
 
     /** Returns true if the MTU of an underlying NIC has changed since {@link #configure}. */
@@ -166,7 +176,10 @@ final class TunnelDevice {
         if (!userspaceResult.ok() || !exists()) {
             throw new IOException(
                     "the kernel does not support WireGuard (%s), and %s failed: %s"
-                            .formatted(oneLine(kernelResult.output()), userspaceProgram, oneLine(userspaceResult.output())));
+                            .formatted(
+                                    oneLine(kernelResult.output()),
+                                    userspaceProgram,
+                                    oneLine(userspaceResult.output())));
         }
         LOG.warn(
                 "kernel does not support WireGuard; encrypting cluster traffic with {}, which takes several times as much CPU time",
@@ -195,7 +208,6 @@ final class TunnelDevice {
         """
                 .formatted(key, peer.address(), port, KEEPALIVE_SECONDS, allowedIps);
     }
-
 
     /** The route to a peer over the underlying network. */
     private record DirectRoute(String via, String nic, String source) {
@@ -239,12 +251,16 @@ final class TunnelDevice {
      */
     private void blockPlaintext(List<TunnelPeer> peers) throws IOException {
         addRules(
-                "pref %d ipproto 6 sport %d lookup %d".formatted(PROBE_RULE_AND_TABLE, port, PROBE_RULE_AND_TABLE),
-                "pref %d ipproto 17 sport %d dport %d lookup main".formatted(BYPASS_RULE_PRIORITY, port, port),
+                "pref %d ipproto 6 sport %d lookup %d"
+                        .formatted(PROBE_RULE_AND_TABLE, port, PROBE_RULE_AND_TABLE),
+                "pref %d ipproto 17 sport %d dport %d lookup main"
+                        .formatted(BYPASS_RULE_PRIORITY, port, port),
                 "pref %d ipproto 6 sport %d lookup main".formatted(BYPASS_RULE_PRIORITY, joinPort),
                 "pref %d ipproto 6 dport %d lookup main".formatted(BYPASS_RULE_PRIORITY, joinPort),
-                "pref %d ipproto 6 sport %d lookup main".formatted(BYPASS_RULE_PRIORITY, CONTAINER_FENCING_PORT),
-                "pref %d ipproto 6 dport %d lookup main".formatted(BYPASS_RULE_PRIORITY, CONTAINER_FENCING_PORT));
+                "pref %d ipproto 6 sport %d lookup main"
+                        .formatted(BYPASS_RULE_PRIORITY, CONTAINER_FENCING_PORT),
+                "pref %d ipproto 6 dport %d lookup main"
+                        .formatted(BYPASS_RULE_PRIORITY, CONTAINER_FENCING_PORT));
         runOrThrow(
                 peers.stream()
                         .filter(TunnelPeer::sendEncrypted)
@@ -258,19 +274,26 @@ final class TunnelDevice {
         addRules("pref %d lookup %d".formatted(PEER_RULE_PRIORITY, PEER_TABLE));
     }
 
-    private void installRoutes(List<TunnelPeer> peers, Map<String, DirectRoute> directRoutes, int mtu)
+    private void installRoutes(
+            List<TunnelPeer> peers, Map<String, DirectRoute> directRoutes, int mtu)
             throws IOException {
         var routes = new StringBuilder();
         var source = localAddress.get();
         for (var peer : peers) {
             routes.append(
                     "route replace %s/32 dev %s src %s table %d %s\n"
-                            .formatted(peer.address(), NAME, source, PROBE_RULE_AND_TABLE, KERNEL_PROTOCOL));
+                            .formatted(
+                                    peer.address(),
+                                    NAME,
+                                    source,
+                                    PROBE_RULE_AND_TABLE,
+                                    KERNEL_PROTOCOL));
             var directRoute = Optional.ofNullable(directRoutes.get(peer.address()));
             if (peer.sendEncrypted()) {
                 routes.append(
                         "route replace %s/32 dev %s src %s table %d %s\n"
-                                .formatted(peer.address(), NAME, source, PEER_TABLE, KERNEL_PROTOCOL));
+                                .formatted(
+                                        peer.address(), NAME, source, PEER_TABLE, KERNEL_PROTOCOL));
             } else if (directRoute.isPresent()) {
                 // Give the direct route the tunnel's MTU too. Larger packets that are in flight
                 // when the route switches to the tunnel would be lost, and retransmitted only 0.2 s
@@ -321,7 +344,8 @@ final class TunnelDevice {
                         .collect(Collectors.joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         var tunneledAddresses =
-                ROUTE_FROM_SOURCE.matcher(output)
+                ROUTE_FROM_SOURCE
+                        .matcher(output)
                         .results()
                         .filter(route -> route.group(2).equals(NAME))
                         .map(route -> route.group(1))
@@ -333,6 +357,7 @@ final class TunnelDevice {
      * Returns true if a TCP connection to the peer succeeds through the tunnel, regardless of how
      * other traffic is routed. A handshake is not enough, because a firewall may still drop the
      * decrypted packets.
+     *
      * @param peerPort a port on which the peer's node listens
      */
     boolean probe(TunnelPeer peer, int peerPort) {
@@ -350,15 +375,22 @@ final class TunnelDevice {
 
     private void removeStaleRoutes(List<TunnelPeer> peers) {
         var peerAddresses = peers.stream().map(TunnelPeer::address).toList();
-        var plaintextAddresses = peers.stream().filter(peer -> !peer.sendEncrypted()).map(TunnelPeer::address).toList();
-        var table = tools.run("", List.of("ip", "route", "show", "table", "" + PEER_TABLE)).output();
+        var plaintextAddresses =
+                peers.stream()
+                        .filter(peer -> !peer.sendEncrypted())
+                        .map(TunnelPeer::address)
+                        .toList();
+        var table =
+                tools.run("", List.of("ip", "route", "show", "table", "" + PEER_TABLE)).output();
         var deleteCommands = new ArrayList<String>();
-        TABLE_ENTRY.matcher(table)
+        TABLE_ENTRY
+                .matcher(table)
                 .results()
                 .forEach(route -> {
                     var address = route.group(2);
                     boolean isUnreachableRoute = route.group(1) != null;
-                    if (!peerAddresses.contains(address) || (isUnreachableRoute && plaintextAddresses.contains(address))) {
+                    if (!peerAddresses.contains(address)
+                            || (isUnreachableRoute && plaintextAddresses.contains(address))) {
                         deleteCommands.add(
                                 "route del %s%s/32%s table %d\n"
                                         .formatted(
@@ -402,7 +434,6 @@ final class TunnelDevice {
         return IPV4_CONF_DIR.resolve(nic).resolve("rp_filter");
     }
 
-
     /** Returns each peer's status by public key. */
     static Map<String, PeerStatus> peerStatuses(SystemTools tools) {
         var statuses = new HashMap<String, PeerStatus>();
@@ -412,7 +443,8 @@ final class TunnelDevice {
             var fields = line.split("\t");
             if (fields.length == 8) {
                 statuses.put(
-                        fields[0], new PeerStatus(!fields[4].equals("0"), Long.parseLong(fields[5])));
+                        fields[0],
+                        new PeerStatus(!fields[4].equals("0"), Long.parseLong(fields[5])));
             }
         }
         return statuses;
@@ -435,7 +467,9 @@ final class TunnelDevice {
         tools.run(
                 "rule del pref %d\nroute flush table %d\nlink del %s\n"
                                 .formatted(PEER_RULE_PRIORITY, PEER_TABLE, NAME)
-                        + "rule del pref %d\n".formatted(BYPASS_RULE_PRIORITY).repeat(BYPASS_RULE_COUNT)
+                        + "rule del pref %d\n"
+                                .formatted(BYPASS_RULE_PRIORITY)
+                                .repeat(BYPASS_RULE_COUNT)
                         + "rule del pref %d\n".formatted(PROBE_RULE_AND_TABLE),
                 List.of("ip", "-force", "-batch", "-"));
     }

@@ -20,7 +20,8 @@ public final class TunnelFirewall {
 
     private static final String TABLE = "belay_tunnel";
 
-    private static final Path EPHEMERAL_RANGE_FILE = Path.of("/proc/sys/net/ipv4/ip_local_port_range");
+    private static final Path EPHEMERAL_RANGE_FILE =
+            Path.of("/proc/sys/net/ipv4/ip_local_port_range");
 
     /**
      * The user IDs of sandboxed QEMU processes (see confine.c). They may connect to ephemeral
@@ -33,13 +34,17 @@ public final class TunnelFirewall {
 
     /**
      * The ports on which this node listens.
+     *
      * @param address the local address for VM replication traffic, which uses ephemeral ports
      * @param tcp the node's internal TCP ports
      * @param udp the node's internal UDP port
      * @param publicPorts the TCP ports that stay reachable from anywhere
      */
     public record Ports(
-            Supplier<String> address, SortedSet<Integer> tcp, int udp, SortedSet<Integer> publicPorts) {
+            Supplier<String> address,
+            SortedSet<Integer> tcp,
+            int udp,
+            SortedSet<Integer> publicPorts) {
         public Ports {
             tcp = new TreeSet<>(tcp);
             publicPorts = new TreeSet<>(publicPorts);

@@ -83,7 +83,8 @@ public final class TunnelKey {
             var keyFactory = KeyFactory.getInstance("X25519");
             var agreement = KeyAgreement.getInstance("X25519");
             agreement.init(keyFactory.generatePrivate(new XECPrivateKeySpec(curve, secret)));
-            agreement.doPhase(keyFactory.generatePublic(new XECPublicKeySpec(curve, BASE_POINT)), true);
+            agreement.doPhase(
+                    keyFactory.generatePublic(new XECPublicKeySpec(curve, BASE_POINT)), true);
             return Base64.getEncoder().encodeToString(agreement.generateSecret());
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("this Java runtime does not support X25519", e);

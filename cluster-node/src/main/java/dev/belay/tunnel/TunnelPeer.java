@@ -4,10 +4,11 @@ import java.util.Optional;
 
 /**
  * Another cluster node, as a WireGuard peer of this node.
+ *
  * @param address the peer's IPv4 address on the cluster network
  * @param key the peer's public key
  * @param sendEncrypted whether this node encrypts its traffic to the peer; encrypted traffic from
- * the peer is accepted either way
+ *     the peer is accepted either way
  * @param nextKey the public key that the peer will use after its pending key rotation
  */
 public record TunnelPeer(

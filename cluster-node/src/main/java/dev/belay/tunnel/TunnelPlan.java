@@ -20,6 +20,7 @@ import java.util.stream.Stream;
  * The desired state of a node's WireGuard tunnel, derived from the journal (the replicated cluster
  * log). It is saved in a file, because a node needs the tunnel before it can read the journal. The
  * file has one line per peer, plus a line if the ports are closed.
+ *
  * @param version the number of journal events that the plan reflects; higher is newer
  * @param portsClosed whether Belay's ports reject traffic from outside the tunnel
  */
@@ -59,18 +60,25 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
      * <p>To enable encryption, a node first accepts tunnel traffic, then sends through the tunnel
      * to each peer that has responded, and finally closes its ports. To disable it, the node opens
      * its ports first, and sends plaintext only once all nodes have opened theirs.
+     *
      * @param otherNodes the nodes with which this node communicates
      * @param reachableKeys the keys of the peers that have responded through the tunnel
      */
     TunnelPlan advance(
-            EncryptionState clusterState, Collection<ServerName> otherNodes, Collection<String> reachableKeys) {
-        var keys = clusterState.keys().stream().filter(key -> otherNodes.contains(key.node())).toList();
+            EncryptionState clusterState,
+            Collection<ServerName> otherNodes,
+            Collection<String> reachableKeys) {
+        var keys =
+                clusterState.keys().stream()
+                        .filter(key -> otherNodes.contains(key.node()))
+                        .toList();
         if (clusterState.enabled()) {
             // A peer that has not published its key in the journal yet keeps its existing entry.
             var unpublishedPeers =
                     peers.stream()
                             .filter(peer -> otherNodes.contains(new ServerName(peer.name())))
-                            .filter(peer -> clusterState.keyOf(new ServerName(peer.name())).isEmpty());
+                            .filter(peer ->
+                                    clusterState.keyOf(new ServerName(peer.name())).isEmpty());
             var publishedPeers =
                     keys.stream()
                             .map(key ->
@@ -86,7 +94,8 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
         }
         boolean isTunnelUnused =
                 peers.stream().noneMatch(TunnelPeer::sendEncrypted)
-                        && keys.stream().noneMatch(key -> key.sendsEncrypted() || key.plaintextClosed());
+                        && keys.stream()
+                                .noneMatch(key -> key.sendsEncrypted() || key.plaintextClosed());
         boolean anyPortsClosed = keys.stream().anyMatch(NodeKey::plaintextClosed);
         return new TunnelPlan(
                 clusterState.version(),
@@ -103,6 +112,7 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
      * Returns the peers that are no longer cluster members. The caller may keep these peers in the
      * tunnel for a while. The result therefore omits a peer whose address was reassigned to a
      * member, because keeping that peer would misdirect the member's traffic.
+     *
      * @param nodes all current cluster members
      */
     Set<ServerName> removedPeers(EncryptionState clusterState, Collection<ServerName> nodes) {
@@ -125,7 +135,11 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     private TunnelPeer toPeer(NodeKey nodeKey, boolean sendEncrypted) {
         var peer =
                 new TunnelPeer(
-                        nodeKey.node().value(), nodeKey.address(), nodeKey.key(), sendEncrypted, nodeKey.nextKey());
+                        nodeKey.node().value(),
+                        nodeKey.address(),
+                        nodeKey.key(),
+                        sendEncrypted,
+                        nodeKey.nextKey());
         // A peer that has already used its next key has discarded the old key, even if the journal
         // does not show that yet.
         return peers.stream()
@@ -154,7 +168,8 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
 
     private boolean sendsEncryptedTo(NodeKey nodeKey) {
         return peers.stream()
-                .anyMatch(peer -> peer.sendEncrypted() && peer.name().equals(nodeKey.node().value()));
+                .anyMatch(
+                        peer -> peer.sendEncrypted() && peer.name().equals(nodeKey.node().value()));
     }
 
     public static TunnelPlan read(Path file) throws IOException {
@@ -203,8 +218,12 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
                                                 peer.name(),
                                                 peer.address(),
                                                 peer.key(),
-                                                peer.sendEncrypted() ? SEND_ENCRYPTED_TOKEN : RECEIVE_ONLY_TOKEN,
-                                                peer.nextKey().map(nextKey -> " " + nextKey).orElse("")))
+                                                peer.sendEncrypted()
+                                                        ? SEND_ENCRYPTED_TOKEN
+                                                        : RECEIVE_ONLY_TOKEN,
+                                                peer.nextKey()
+                                                        .map(nextKey -> " " + nextKey)
+                                                        .orElse("")))
                         .collect(Collectors.joining());
         DurableFile.write(
                 file,

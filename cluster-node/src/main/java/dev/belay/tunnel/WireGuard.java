@@ -6,6 +6,7 @@ import java.util.regex.Pattern;
 
 /**
  * Describes which WireGuard implementation is available on this machine. Detection requires root.
+ *
  * @param reason why the kernel's implementation cannot be used, or an empty string if it can
  */
 public record WireGuard(Implementation implementation, String reason) {
@@ -35,6 +36,7 @@ public record WireGuard(Implementation implementation, String reason) {
 
     /**
      * Detects the available implementation.
+     *
      * @param userspaceProgram the implementation to try if the kernel has none
      */
     public static WireGuard detect(SystemTools tools, String userspaceProgram) {
@@ -44,7 +46,8 @@ public record WireGuard(Implementation implementation, String reason) {
                     ? new WireGuard(Implementation.NONE, NO_WG)
                     : new WireGuard(Implementation.UNKNOWN, wg.output().strip());
         }
-        var addResult = tools.run("", List.of("ip", "link", "add", PROBE_DEVICE, "type", "wireguard"));
+        var addResult =
+                tools.run("", List.of("ip", "link", "add", PROBE_DEVICE, "type", "wireguard"));
         // "File exists" means that an earlier probe created the device and timed out before
         // deleting it.
         if (addResult.ok() || addResult.output().contains("File exists")) {

@@ -3,11 +3,11 @@ package dev.belay.adoption;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.importer.disk.ImportStagingArea;
-import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressJob;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.TestProgram;
 import dev.belay.qemu.disk.BulkQueue;
@@ -24,7 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class DiskTransferTest {
     @Test
-    @SuppressWarnings("NullAway") // The cluster dependencies are null, because copying disks does not use them.
+    @SuppressWarnings(
+            "NullAway") // The cluster dependencies are null, because copying disks does not use
+    // them.
     void copyWaitsForOtherBulkWorkAndReportsBytes(@TempDir Path directory) throws IOException {
         var settings = TestSettings.in(directory).build();
         TestProgram.write(settings.qemuImg(), "#!/bin/sh\necho {}\n");
@@ -45,7 +47,9 @@ class DiskTransferTest {
                 new ProgressJob(
                         "adopt",
                         started ->
-                                new DiskTransfer(new LibvirtJobContext(null, null, null, null, staging, started))
+                                new DiskTransfer(
+                                                new LibvirtJobContext(
+                                                        null, null, null, null, staging, started))
                                         .copyToStaging(spec, copyDirectory));
         var copyJob = new ProgressChannel(job);
 

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.libvirt.DomainDefinition;
 import java.util.List;
@@ -48,13 +48,17 @@ class RetainedDisksTest {
     }
 
     private static VmSpec specWithFiles(String firstPath, String secondPath) {
-        return VmSpec.of(WEB, 64).withDisks(new DomainDefinition(XML.formatted(firstPath, secondPath)).disks());
+        return VmSpec.of(WEB, 64)
+                .withDisks(new DomainDefinition(XML.formatted(firstPath, secondPath)).disks());
     }
 
     @Test
     void supersedesOriginalFilesButNotReleasedCopies() {
         assertThat(retainedDisks.supersedesFilesOf(specWithFiles("/moved", "/data"))).isTrue();
-        assertThat(retainedDisks.supersedesFilesOf(specWithFiles("/released-root", "/released-data"))).isFalse();
+        assertThat(
+                        retainedDisks.supersedesFilesOf(
+                                specWithFiles("/released-root", "/released-data")))
+                .isFalse();
     }
 
     @Test

@@ -25,7 +25,10 @@ class BackupChainTest {
     private Optional<String> save(int number, int keepCount) throws IOException {
         var writer =
                 new TestBackups(target)
-                        .begin("web-" + number, TestBackups.context("a", "web1", "manual"), keepCount);
+                        .begin(
+                                "web-" + number,
+                                TestBackups.context("a", "web1", "manual"),
+                                keepCount);
         writer.chooseParent();
         var warning = writer.verifyParent(_ -> {});
         writer.complete(512, _ -> {});
@@ -44,7 +47,8 @@ class BackupChainTest {
             }
             assertThat(BackupDirectory.listIn(target))
                     .allSatisfy(backup ->
-                            assertThat(BackupVerification.of(backup, _ -> {}).problems()).isEmpty());
+                            assertThat(BackupVerification.of(backup, _ -> {}).problems())
+                                    .isEmpty());
             if (number >= 3 && number <= 20) {
                 assertThat(backups).hasSizeBetween(4, 7);
                 assertThat(backup(number).parent().isPresent()).isEqualTo(number % 4 != 0);

@@ -65,7 +65,8 @@ class BackupSeriesTest {
     }
 
     @Test
-    void doesNotPruneRenamedOrModifiedOrProtectedBackups(@TempDir Path otherDirectory) throws IOException {
+    void doesNotPruneRenamedOrModifiedOrProtectedBackups(@TempDir Path otherDirectory)
+            throws IOException {
         for (var name : List.of("a", "b", "c")) {
             backups.save(name, CONTEXT, 0);
         }

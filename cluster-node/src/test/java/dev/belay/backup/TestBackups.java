@@ -27,13 +27,17 @@ public record TestBackups(Path target) {
                 cluster, vmId, new BackupOptions(series, false), List.of(), List.of(), List.of());
     }
 
-    public BackupWriter begin(String name, BackupContext context, int keepCount, String... protectedDirectories)
+    public BackupWriter begin(
+            String name, BackupContext context, int keepCount, String... protectedDirectories)
             throws IOException {
         var writer =
                 new BackupWriter(
                         "web",
                         new BackupParameters(
-                                target.resolve(name).toString(), SPEC, keepCount, Set.of(protectedDirectories)),
+                                target.resolve(name).toString(),
+                                SPEC,
+                                keepCount,
+                                Set.of(protectedDirectories)),
                         Optional.of(context));
         writer.assignSequence();
         Files.write(
@@ -42,7 +46,8 @@ public record TestBackups(Path target) {
         return writer;
     }
 
-    public BackupSeries.PruneResult save(String name, BackupContext context, int keepCount, String... protectedDirectories)
+    public BackupSeries.PruneResult save(
+            String name, BackupContext context, int keepCount, String... protectedDirectories)
             throws IOException {
         var writer = begin(name, context, keepCount, protectedDirectories);
         writer.removeAbandonedBackups();

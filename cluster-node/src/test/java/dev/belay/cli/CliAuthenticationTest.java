@@ -96,7 +96,12 @@ class CliAuthenticationTest {
             assertThat(runCli(listCommand + " --token-file " + tokenFile)).isZero();
             assertThat(node.drainAuthHeaders()).containsExactly("Bearer " + TOKEN);
             assertThat(output.toString())
-                    .contains("belay vm --api " + node.uri() + " --token-file " + tokenFile + " create")
+                    .contains(
+                            "belay vm --api "
+                                    + node.uri()
+                                    + " --token-file "
+                                    + tokenFile
+                                    + " create")
                     .doesNotContain(TOKEN);
 
             environment.put("BELAY_TOKEN_FILE", tokenFile.toString());
@@ -133,7 +138,8 @@ class CliAuthenticationTest {
     void reportsInvalidTokenWithoutSendingOrPrintingIt() throws IOException {
         try (var node = new RecordingServer()) {
             var listCommand = "vm list --api " + node.uri();
-            assertThat(runCli(listCommand + " --token-file " + directory.resolve("none"))).isEqualTo(1);
+            assertThat(runCli(listCommand + " --token-file " + directory.resolve("none")))
+                    .isEqualTo(1);
             assertThat(output.toString()).contains("Cannot read", "--token-file");
 
             environment.put("BELAY_TOKEN", TOKEN + "\n" + TOKEN);
@@ -150,7 +156,9 @@ class CliAuthenticationTest {
         try (var node = new TestNode(new SharedTokenAuth(Optional.empty()), Optional.of(tls))) {
             var listCommand = "server list --api " + node.uri();
             assertThat(node.uri()).hasScheme("https");
-            assertThat(runCli(listCommand + " --ca-file " + selfSigned.certificate())).as("%s", output).isZero();
+            assertThat(runCli(listCommand + " --ca-file " + selfSigned.certificate()))
+                    .as("%s", output)
+                    .isZero();
             assertThat(output.toString()).contains("alpha");
 
             assertThat(runCli(listCommand)).isEqualTo(1);

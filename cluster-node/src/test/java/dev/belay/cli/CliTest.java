@@ -59,7 +59,8 @@ class CliTest {
 
     @BeforeEach
     void writeSpec() throws IOException {
-        specFile = Files.writeString(directory.resolve("web.json"), TestNode.spec("web")).toString();
+        specFile =
+                Files.writeString(directory.resolve("web.json"), TestNode.spec("web")).toString();
     }
 
     @AfterEach
@@ -578,7 +579,8 @@ class CliTest {
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
                 .until(() -> followOutput.toString().contains("VmStarted"));
-        assertThat(followOutput.toString().lines().findFirst().orElse("")).startsWith("{\"offset\":1,");
+        assertThat(followOutput.toString().lines().findFirst().orElse(""))
+                .startsWith("{\"offset\":1,");
         thread.interrupt();
     }
 
@@ -675,7 +677,8 @@ class CliTest {
         assertThat(err()).startsWith("NOT CURRENT: ").contains("last known", "belay server list");
         assertThat(out())
                 .isEqualTo(
-                        currentOutput.replaceFirst("current  ( *)yes", "current  $1no")
+                        currentOutput
+                                .replaceFirst("current  ( *)yes", "current  $1no")
                                 .replace("\"current\":true", "\"current\":false"));
     }
 
@@ -805,7 +808,9 @@ class CliTest {
         assertThat(belay("server readmit beta")).isZero();
         assertThat(out()).startsWith("beta: absent").contains("start the node");
 
-        assertThat(belay("server readmit gamma")).as("the command also applies to a witness").isEqualTo(1);
+        assertThat(belay("server readmit gamma"))
+                .as("the command also applies to a witness")
+                .isEqualTo(1);
         assertThat(err()).contains("gamma lost nothing");
         assertThat(belay("server readmit delta")).isEqualTo(1);
         assertThat(err()).contains("no server or witness named 'delta'");
@@ -922,7 +927,8 @@ class CliTest {
 
     /** Returns the usage messages of all leaf commands. */
     private static List<String> usageMessages(Object command) {
-        var commandLine = command instanceof CommandLine existing ? existing : new CommandLine(command);
+        var commandLine =
+                command instanceof CommandLine existing ? existing : new CommandLine(command);
         return commandLine.getSubcommands().isEmpty()
                 ? List.of(commandLine.getUsageMessage())
                 : commandLine.getSubcommands().values().stream()

@@ -109,7 +109,11 @@ class ConfigFileTest {
     })
     void readsDurationWithoutUnitAsMilliseconds(String setting, String key, long millis)
             throws IOException {
-        assertThat(read(THREE_NODE_CONFIG.formatted(setting)).config().getDuration("belay." + key).toMillis())
+        assertThat(
+                        read(THREE_NODE_CONFIG.formatted(setting))
+                                .config()
+                                .getDuration("belay." + key)
+                                .toMillis())
                 .isEqualTo(millis);
     }
 
@@ -135,9 +139,9 @@ class ConfigFileTest {
                 "a:b",
                 "pa$word"
             })
-    void rejectsMisquotedPasswordWithoutRevealingIt(String password)
-            throws IOException {
-        var agentTemplate = "fencing.agents.bravo { program = /bin/true, options {\n password = %s\n } }";
+    void rejectsMisquotedPasswordWithoutRevealingIt(String password) throws IOException {
+        var agentTemplate =
+                "fencing.agents.bravo { program = /bin/true, options {\n password = %s\n } }";
 
         assertThat(errors(THREE_NODE_CONFIG.formatted(agentTemplate.formatted(password))))
                 .singleElement()
@@ -145,11 +149,12 @@ class ConfigFileTest {
                 .startsWith("line 4: put the value of 'password' in double quotes")
                 .doesNotContain(password);
 
-        var quotedConfig = read(THREE_NODE_CONFIG.formatted(agentTemplate.formatted("\"" + password + "\"")));
+        var quotedConfig =
+                read(THREE_NODE_CONFIG.formatted(agentTemplate.formatted("\"" + password + "\"")));
         assertThat(quotedConfig.fenceAgents().agents().values())
                 .singleElement()
-                .satisfies(
-                        settings -> assertThat(settings.options()).isEqualTo(Map.of("password", password)));
+                .satisfies(settings ->
+                        assertThat(settings.options()).isEqualTo(Map.of("password", password)));
     }
 
     @Test
@@ -199,8 +204,7 @@ class ConfigFileTest {
 
     @ParameterizedTest
     @MethodSource("invalidHocon")
-    void reportsRootCauseOfSyntaxError(
-            String text, String line, String cause) {
+    void reportsRootCauseOfSyntaxError(String text, String line, String cause) {
         assertThat(errors(text)).first().asString().startsWith(line).contains(cause);
     }
 
@@ -213,12 +217,18 @@ class ConfigFileTest {
                 .asString()
                 .startsWith("line 1: 'http'")
                 .contains("outside belay { }");
-        assertThat(errors(validConfig + "nodes = 3\n")).singleElement().asString().contains("'nodes'");
+        assertThat(errors(validConfig + "nodes = 3\n"))
+                .singleElement()
+                .asString()
+                .contains("'nodes'");
         assertThat(errors(validConfig.replace("belay", "Belay")))
                 .anySatisfy(error -> assertThat(error).contains("mean belay?"));
 
         // A top-level key is allowed if it is used in a substitution or belongs to a library.
-        assertThat(read("net = \"10.0.9\"\n" + THREE_NODE_CONFIG.formatted("gateways.br0 = ${net}.1")))
+        assertThat(
+                        read(
+                                "net = \"10.0.9\"\n"
+                                        + THREE_NODE_CONFIG.formatted("gateways.br0 = ${net}.1")))
                 .isNotNull();
         assertThat(read(validConfig + "pekko.loglevel = DEBUG\n")).isNotNull();
     }
@@ -245,7 +255,8 @@ class ConfigFileTest {
     void rejectsInvalidNodeEntry(String node, String cause) {
         assertThat(
                         errors(
-                                THREE_NODE_CONFIG.formatted("")
+                                THREE_NODE_CONFIG
+                                        .formatted("")
                                         .replace(
                                                 "name = witness, address = 10.0.0.13, role = witness",
                                                 node)))
@@ -268,7 +279,11 @@ class ConfigFileTest {
 
     @Test
     void listsValidNamesWhenNodeNameIsUnknown() {
-        assertThat(errors(THREE_NODE_CONFIG.formatted("").replace("node.name = alpha", "node.name = alhpa")))
+        assertThat(
+                        errors(
+                                THREE_NODE_CONFIG
+                                        .formatted("")
+                                        .replace("node.name = alpha", "node.name = alhpa")))
                 .singleElement()
                 .asString()
                 .startsWith("line 2: ")
@@ -277,7 +292,8 @@ class ConfigFileTest {
 
     @Test
     void acceptsFenceAgentOfRemovedServer() throws IOException {
-        var config = read(THREE_NODE_CONFIG.formatted("fencing.agents.old-one { program = /bin/true }"));
+        var config =
+                read(THREE_NODE_CONFIG.formatted("fencing.agents.old-one { program = /bin/true }"));
 
         assertThat(config.fenceAgents().unknownServers()).containsExactly("old-one");
         assertThat(config.fenceAgents().agents()).containsKey(new ServerName("old-one"));

@@ -51,7 +51,8 @@ class EndpointSettingsTest {
 
         assertThatThrownBy(() -> load("token-file = " + tokenFile))
                 .isInstanceOf(InvalidConfigException.class)
-                .hasMessageContainingAll("belay.http.token-file", tokenFile.toString(), "openssl rand")
+                .hasMessageContainingAll(
+                        "belay.http.token-file", tokenFile.toString(), "openssl rand")
                 .satisfies(e ->
                         assertThat(
                                         content.isBlank()
@@ -77,14 +78,19 @@ class EndpointSettingsTest {
     @Test
     void requiresMatchingCertificateAndKey() throws IOException {
         var identity = TestCertificate.generate(Files.createDirectory(directory.resolve("own")));
-        var otherIdentity = TestCertificate.generate(Files.createDirectory(directory.resolve("other")));
+        var otherIdentity =
+                TestCertificate.generate(Files.createDirectory(directory.resolve("other")));
         var template = "certificate = %s, certificate-key = %s";
 
-        assertThat(load(template.formatted(identity.certificate(), identity.key())).scheme()).isEqualTo("https");
-        assertRejected("certificate = " + identity.certificate(), "belay.http.certificate-key must");
+        assertThat(load(template.formatted(identity.certificate(), identity.key())).scheme())
+                .isEqualTo("https");
+        assertRejected(
+                "certificate = " + identity.certificate(), "belay.http.certificate-key must");
         assertRejected("certificate-key = " + identity.key(), "belay.http.certificate must");
-        assertRejected(template.formatted(identity.certificate(), otherIdentity.key()), "does not match");
+        assertRejected(
+                template.formatted(identity.certificate(), otherIdentity.key()), "does not match");
         assertRejected(template.formatted(identity.key(), identity.key()), "no PEM certificate");
-        assertRejected(template.formatted(identity.certificate(), identity.certificate()), "private key");
+        assertRejected(
+                template.formatted(identity.certificate(), identity.certificate()), "private key");
     }
 }

@@ -27,7 +27,10 @@ class KnownKeysTest {
         var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();
 
         for (var key : KnownKeys.scalarKeys()) {
-            assertThat(KnownKeys.typeOf(key).orElseThrow().validate(defaults.getString("belay." + key)))
+            assertThat(
+                            KnownKeys.typeOf(key)
+                                    .orElseThrow()
+                                    .validate(defaults.getString("belay." + key)))
                     .as(key)
                     .isEmpty();
         }

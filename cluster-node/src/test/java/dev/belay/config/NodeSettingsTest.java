@@ -38,7 +38,9 @@ class NodeSettingsTest {
 
     @Test
     void limitsHeartbeatTimeoutToHalfTheLeaseDuration() throws IOException {
-        assertThat(load("belay.lease.duration = 6s, belay.lockstep.silence = 3s").lockstepHeartbeatTimeout())
+        assertThat(
+                        load("belay.lease.duration = 6s, belay.lockstep.silence = 3s")
+                                .lockstepHeartbeatTimeout())
                 .isEqualTo(Duration.ofSeconds(3));
         assertThatThrownBy(() -> load("belay.lease.duration = 6s, belay.lockstep.silence = 3001ms"))
                 .isInstanceOf(InvalidConfigException.class)

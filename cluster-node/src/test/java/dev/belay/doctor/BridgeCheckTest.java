@@ -49,7 +49,9 @@ class BridgeCheckTest {
     @Test
     void failsWhenNoBridgeHasWorkingUplink() {
         assertThat(evaluate(NIC)).extracting(Finding::verdict).containsExactly(Verdict.BAD);
-        assertThat(evaluate(DOCKER_BRIDGE)).extracting(Finding::verdict).containsExactly(Verdict.BAD);
+        assertThat(evaluate(DOCKER_BRIDGE))
+                .extracting(Finding::verdict)
+                .containsExactly(Verdict.BAD);
         assertThat(evaluate(BR0, port(3, "eth0", BR0, false)))
                 .extracting(Finding::description)
                 .singleElement()

@@ -26,7 +26,8 @@ class CheckRunnerTest {
         }
     }
 
-    private List<Finding> runChecks(Duration reportInterval, Check... checks) throws InterruptedException {
+    private List<Finding> runChecks(Duration reportInterval, Check... checks)
+            throws InterruptedException {
         return new CheckRunner(reportInterval, 2).run(List.of(checks), reportedSlowChecks::addAll);
     }
 

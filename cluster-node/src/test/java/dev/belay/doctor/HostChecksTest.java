@@ -32,7 +32,8 @@ class HostChecksTest {
     @Test
     void reportsMissingCapabilitiesWhenRunAsRoot() {
         assertThat(privileges("000001ffffffffff").evaluate().verdict()).isEqualTo(Verdict.GOOD);
-        assertThat(privileges("000001ffffffefff").evaluate().description()).contains("missing: CAP_NET_ADMIN.");
+        assertThat(privileges("000001ffffffefff").evaluate().description())
+                .contains("missing: CAP_NET_ADMIN.");
         assertThat(privileges("00000000a80425fb").evaluate().description())
                 .contains("missing", "CAP_NET_ADMIN, CAP_SYS_NICE");
     }
@@ -69,19 +70,27 @@ class HostChecksTest {
     }
 
     private static Finding evaluateWithoutKvm(String... cpuFlags) {
-        return VirtualizationCheck.evaluate(new KvmState(false, false, true, Set.of(cpuFlags)), Optional.empty());
+        return VirtualizationCheck.evaluate(
+                new KvmState(false, false, true, Set.of(cpuFlags)), Optional.empty());
     }
 
     @Test
     void missingKvmFailsOnlyIfSettingRequiresIt() {
         var kvmState = new KvmState(false, true, true, Set.of());
         var hostCpuSetting = Optional.of("belay.qemu.cpu = host");
-        assertThat(VirtualizationCheck.evaluate(kvmState, hostCpuSetting).verdict()).isEqualTo(Verdict.BAD);
+        assertThat(VirtualizationCheck.evaluate(kvmState, hostCpuSetting).verdict())
+                .isEqualTo(Verdict.BAD);
         assertThat(VirtualizationCheck.evaluate(kvmState, hostCpuSetting).description())
                 .contains("cannot start", "belay.qemu.cpu = host");
-        assertThat(VirtualizationCheck.evaluate(new KvmState(false, true, false, Set.of()), hostCpuSetting).verdict())
+        assertThat(
+                        VirtualizationCheck.evaluate(
+                                        new KvmState(false, true, false, Set.of()), hostCpuSetting)
+                                .verdict())
                 .isEqualTo(Verdict.UNKNOWN);
-        assertThat(VirtualizationCheck.evaluate(new KvmState(true, true, false, Set.of()), hostCpuSetting).verdict())
+        assertThat(
+                        VirtualizationCheck.evaluate(
+                                        new KvmState(true, true, false, Set.of()), hostCpuSetting)
+                                .verdict())
                 .isEqualTo(Verdict.GOOD);
     }
 
@@ -102,8 +111,12 @@ class HostChecksTest {
         "no, 'Leap status     : Normal', GOOD",
         "'', 'Leap status     : Not synchronised', POOR"
     })
-    void acceptsClockOnlyIfReportedAsSynchronized(String systemdOutput, String chronyOutput, Verdict verdict) {
-        assertThat(ClockSyncCheck.evaluate(systemdOutput, "Stratum : 3\n" + chronyOutput + "\n").verdict())
+    void acceptsClockOnlyIfReportedAsSynchronized(
+            String systemdOutput, String chronyOutput, Verdict verdict) {
+        assertThat(
+                        ClockSyncCheck.evaluate(
+                                        systemdOutput, "Stratum : 3\n" + chronyOutput + "\n")
+                                .verdict())
                 .isEqualTo(verdict);
     }
 
@@ -121,20 +134,29 @@ class HostChecksTest {
         "1023, 5, POOR",
         "15, 5, BAD"
     })
-    void ratesDiskByFreeSpaceAndWriteLatency(long freeMib, long writeLatencyMillis, Verdict verdict) {
-        assertThat(evaluateDisk(freeMib, Optional.of(Duration.ofMillis(writeLatencyMillis)), true).verdict())
+    void ratesDiskByFreeSpaceAndWriteLatency(
+            long freeMib, long writeLatencyMillis, Verdict verdict) {
+        assertThat(
+                        evaluateDisk(
+                                        freeMib,
+                                        Optional.of(Duration.ofMillis(writeLatencyMillis)),
+                                        true)
+                                .verdict())
                 .isEqualTo(verdict);
     }
 
     @Test
     void unwritableDiskFailsCheckOnlyWhenRunAsRoot() {
         assertThat(evaluateDisk(5000, Optional.empty(), true).verdict()).isEqualTo(Verdict.BAD);
-        assertThat(evaluateDisk(5000, Optional.empty(), false).verdict()).isEqualTo(Verdict.UNKNOWN);
+        assertThat(evaluateDisk(5000, Optional.empty(), false).verdict())
+                .isEqualTo(Verdict.UNKNOWN);
     }
 
-    private static Finding evaluateDisk(long freeMib, Optional<Duration> writeLatency, boolean isRoot) {
+    private static Finding evaluateDisk(
+            long freeMib, Optional<Duration> writeLatency, boolean isRoot) {
         return DiskCheck.evaluate(
-                new Measurement("belay.node.data-dir", Path.of("/d"), freeMib << 20, writeLatency), isRoot);
+                new Measurement("belay.node.data-dir", Path.of("/d"), freeMib << 20, writeLatency),
+                isRoot);
     }
 
     @Test
@@ -148,8 +170,10 @@ class HostChecksTest {
         var activeMounts = List.of("/dev/sda1 / ext4 rw 0 0");
         var vmDirectory = Path.of("/srv/my vms/belay");
 
-        assertThat(Mounts.of(fstab, activeMounts).findMissingMount(vmDirectory)).contains(Path.of("/srv/my vms"));
-        assertThat(Mounts.of(fstab, activeMounts).findMissingMount(Path.of("/var/lib/belay"))).isEmpty();
+        assertThat(Mounts.of(fstab, activeMounts).findMissingMount(vmDirectory))
+                .contains(Path.of("/srv/my vms"));
+        assertThat(Mounts.of(fstab, activeMounts).findMissingMount(Path.of("/var/lib/belay")))
+                .isEmpty();
         assertThat(
                         Mounts.of(
                                         fstab,
@@ -174,14 +198,21 @@ class HostChecksTest {
                 .containsExactly(
                         Finding.bad("QEMU", "qemu-system is missing.", "Install it."),
                         Finding.bad("ip", "ip is missing.", "Install iproute2."));
-        assertThat(RequiredProgramsCheck.evaluate(missingPrerequisites, false, Optional.empty()).getFirst().remedy())
+        assertThat(
+                        RequiredProgramsCheck.evaluate(
+                                        missingPrerequisites, false, Optional.empty())
+                                .getFirst()
+                                .remedy())
                 .contains("belay node --help", "Install it.");
     }
 
     @Test
     void acceptsQemuReportedByRunningNode() {
-        var missingPrerequisites = List.of(new MissingPrerequisite("QEMU", "qemu-system is missing.", "Install it."));
-        assertThat(RequiredProgramsCheck.evaluate(missingPrerequisites, false, Optional.of("11.1.3")))
+        var missingPrerequisites =
+                List.of(new MissingPrerequisite("QEMU", "qemu-system is missing.", "Install it."));
+        assertThat(
+                        RequiredProgramsCheck.evaluate(
+                                missingPrerequisites, false, Optional.of("11.1.3")))
                 .singleElement()
                 .satisfies(finding -> {
                     assertThat(finding.verdict()).isEqualTo(Verdict.GOOD);
@@ -194,7 +225,8 @@ class HostChecksTest {
         var findings =
                 HardwareHealthCheck.evaluate(
                         List.of(
-                                new Component(Kind.DRIVE, "/dev/sda", Health.FAILED, "SMART failure"),
+                                new Component(
+                                        Kind.DRIVE, "/dev/sda", Health.FAILED, "SMART failure"),
                                 new Component(Kind.DRIVE, "/dev/sdb", Health.HEALTHY, ""),
                                 new Component(Kind.MEMORY, "", Health.UNKNOWN, "no EDAC"),
                                 new Component(Kind.PRESSURE, "io", Health.DEGRADED, "busy")));

@@ -80,7 +80,9 @@ class LocalNodeCheckTest {
                                 """));
         assertThat(finding.verdict()).isEqualTo(Verdict.POOR);
         assertThat(finding.description()).contains("no room");
-        assertThat(LockstepCheck.evaluateNodeStatus(json.readTree("{\"lockstep\": null}")).verdict())
+        assertThat(
+                        LockstepCheck.evaluateNodeStatus(json.readTree("{\"lockstep\": null}"))
+                                .verdict())
                 .isEqualTo(Verdict.UNKNOWN);
     }
 

@@ -105,7 +105,9 @@ class NetworkChecksTest {
 
     @Test
     void reportsEachFailingFenceAgent() {
-        assertThat(FencingCheck.evaluate(Map.of("alpha", "", "bravo", "fence_ipmilan: Login failed")))
+        assertThat(
+                        FencingCheck.evaluate(
+                                Map.of("alpha", "", "bravo", "fence_ipmilan: Login failed")))
                 .extracting(Finding::subject, Finding::verdict)
                 .containsExactlyInAnyOrder(
                         tuple("fencing of bravo", Verdict.POOR), tuple("fencing", Verdict.GOOD));

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
-import dev.belay.doctor.Finding.Verdict;
 import dev.belay.doctor.ConnectivityCheck.PortStatus;
-import dev.belay.doctor.LocalPortCheck.RequiredPort;
 import dev.belay.doctor.DoctorContext.Ports;
+import dev.belay.doctor.Finding.Verdict;
+import dev.belay.doctor.LocalPortCheck.RequiredPort;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -78,24 +78,36 @@ class PortChecksTest {
                 "malformed line"
             })
     void ignoresUnrelatedAndKernelSockets(String line) {
-        assertThat(evaluateLocalPorts(true, line)).extracting(Finding::verdict).containsExactly(Verdict.GOOD);
+        assertThat(evaluateLocalPorts(true, line))
+                .extracting(Finding::verdict)
+                .containsExactly(Verdict.GOOD);
     }
 
     @Test
     void acceptsPortsThatAreFreeOrUsedByBelay() {
-        assertThat(evaluateLocalPorts(true, "tcp LISTEN 0 1 *:7356 *:* users:((\"java\",pid=7,fd=6))"))
+        assertThat(
+                        evaluateLocalPorts(
+                                true, "tcp LISTEN 0 1 *:7356 *:* users:((\"java\",pid=7,fd=6))"))
                 .extracting(Finding::description)
                 .singleElement()
                 .asString()
                 .contains("in use by Belay", "7356, 7359");
-        assertThat(evaluateLocalPorts(true)).extracting(Finding::description).first().asString().contains("free: 7356");
+        assertThat(evaluateLocalPorts(true))
+                .extracting(Finding::description)
+                .first()
+                .asString()
+                .contains("free: 7356");
     }
 
     @Test
     void portWithUnknownOwnerFailsCheckOnlyWhenRunAsRoot() {
         var line = "tcp LISTEN 0 1 *:7356 *:*";
-        assertThat(evaluateLocalPorts(false, line)).extracting(Finding::verdict).containsExactly(Verdict.UNKNOWN);
-        assertThat(evaluateLocalPorts(true, line)).extracting(Finding::verdict).containsExactly(Verdict.BAD);
+        assertThat(evaluateLocalPorts(false, line))
+                .extracting(Finding::verdict)
+                .containsExactly(Verdict.UNKNOWN);
+        assertThat(evaluateLocalPorts(true, line))
+                .extracting(Finding::verdict)
+                .containsExactly(Verdict.BAD);
     }
 
     @ParameterizedTest
@@ -111,7 +123,12 @@ class PortChecksTest {
         "HERE,    HERE,    HERE,    HERE,    BAD,  loopback"
     })
     void ratesPeerByPortStatuses(
-            PortStatus clusterPort, PortStatus livenessPort, PortStatus journalPort, PortStatus replicaLivenessPort, Verdict verdict, String description) {
+            PortStatus clusterPort,
+            PortStatus livenessPort,
+            PortStatus journalPort,
+            PortStatus replicaLivenessPort,
+            Verdict verdict,
+            String description) {
         var ports = ConnectivityCheck.portsToProbe(BRAVO, PORTS);
         var statuses = List.of(clusterPort, livenessPort, journalPort, replicaLivenessPort);
         Map<Integer, PortStatus> statusByPort = new LinkedHashMap<>();
@@ -130,7 +147,8 @@ class PortChecksTest {
                 var closed = new Socket()) {
             // Reserve the port without listening on it.
             closed.bind(new InetSocketAddress(loopback, 0));
-            assertThat(ConnectivityCheck.probe("127.0.0.1", open.getLocalPort())).isEqualTo(PortStatus.OPEN);
+            assertThat(ConnectivityCheck.probe("127.0.0.1", open.getLocalPort()))
+                    .isEqualTo(PortStatus.OPEN);
             assertThat(ConnectivityCheck.probe("127.0.0.1", closed.getLocalPort()))
                     .isEqualTo(PortStatus.REFUSED);
         }

@@ -11,13 +11,16 @@ class TestedVersionsCheckTest {
         assertThat(
                         TestedVersionsCheck.evaluate(
                                 Optional.of(TestedVersionsCheck.testedVersion("qemu") + "9"),
-                                Runtime.Version.parse(TestedVersionsCheck.testedVersion("jdk") + "9")))
+                                Runtime.Version.parse(
+                                        TestedVersionsCheck.testedVersion("jdk") + "9")))
                 .isEmpty();
     }
 
     @Test
     void untestedReleasesCauseOnlyWarnings() {
-        assertThat(TestedVersionsCheck.evaluate(Optional.of("11.10.0"), Runtime.Version.parse("99")))
+        assertThat(
+                        TestedVersionsCheck.evaluate(
+                                Optional.of("11.10.0"), Runtime.Version.parse("99")))
                 .allMatch(finding -> finding.verdict() == Finding.Verdict.POOR)
                 .satisfiesExactly(
                         qemu -> assertThat(qemu.description()).contains("QEMU 11.10.0"),

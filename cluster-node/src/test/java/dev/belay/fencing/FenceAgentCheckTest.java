@@ -30,7 +30,9 @@ class FenceAgentCheckTest {
 
     private FenceAgentSettings agent(String name, String body) throws IOException {
         return new FenceAgentSettings(
-                FakeFenceAgent.create(directory, name, body).toString(), TIMEOUT, Map.of("ip", "10.0.0.9"));
+                FakeFenceAgent.create(directory, name, body).toString(),
+                TIMEOUT,
+                Map.of("ip", "10.0.0.9"));
     }
 
     private List<String> recordedActions() throws IOException {
@@ -40,7 +42,8 @@ class FenceAgentCheckTest {
     }
 
     private static String standardAgentBody(String statusCommand) {
-        return FakeFenceAgent.bodySupporting("on", "off", "reboot", "status").replace("exit 2", statusCommand);
+        return FakeFenceAgent.bodySupporting("on", "off", "reboot", "status")
+                .replace("exit 2", statusCommand);
     }
 
     @Test
@@ -56,7 +59,8 @@ class FenceAgentCheckTest {
         var agent = agent("fence_test", standardAgentBody("echo 'Login failed'; exit 1"));
 
         assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error())
-                .hasValueSatisfying(error -> assertThat(error).contains("fence_test", "Login failed"));
+                .hasValueSatisfying(
+                        error -> assertThat(error).contains("fence_test", "Login failed"));
     }
 
     @Test
@@ -80,7 +84,8 @@ class FenceAgentCheckTest {
         assertThat(directory.resolve("told")).doesNotExist();
 
         // A program that provides no metadata may not support the other standard actions either.
-        assertThat(new FenceAgentCheck().test(agent("fence_custom", "exit 0"), TIMEOUT).wasTested()).isFalse();
+        assertThat(new FenceAgentCheck().test(agent("fence_custom", "exit 0"), TIMEOUT).wasTested())
+                .isFalse();
         assertThat(recordedActions()).containsExactly("action=metadata");
     }
 

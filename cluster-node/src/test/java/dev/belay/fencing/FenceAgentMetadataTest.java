@@ -17,7 +17,11 @@ class FenceAgentMetadataTest {
     void classifiesAgentBySupportedActions() {
         assertThat(FenceAgentMetadata.parse("<?xml version=\"1.0\" ?>\n" + POWER_AGENT_METADATA))
                 .contains(new Descriptor("fence_it", Set.of("off", "reboot")));
-        assertThat(FenceAgentMetadata.parse(POWER_AGENT_METADATA).orElseThrow().leavesServersRunning()).isFalse();
+        assertThat(
+                        FenceAgentMetadata.parse(POWER_AGENT_METADATA)
+                                .orElseThrow()
+                                .leavesServersRunning())
+                .isFalse();
         assertThat(
                         FenceAgentMetadata.parse(POWER_AGENT_METADATA.replace("reboot", "on"))
                                 .orElseThrow()
@@ -29,7 +33,11 @@ class FenceAgentMetadataTest {
     void ignoresMissingOrTruncatedMetadata() {
         assertThat(FenceAgentMetadata.parse("")).isEmpty();
         assertThat(FenceAgentMetadata.parse("cannot do 'metadata'")).isEmpty();
-        assertThat(FenceAgentMetadata.parse(POWER_AGENT_METADATA.substring(0, POWER_AGENT_METADATA.indexOf("reboot")))).isEmpty();
+        assertThat(
+                        FenceAgentMetadata.parse(
+                                POWER_AGENT_METADATA.substring(
+                                        0, POWER_AGENT_METADATA.indexOf("reboot"))))
+                .isEmpty();
     }
 
     @Test

@@ -30,7 +30,9 @@ class FenceAgentProgramTest {
     @Test
     void succeedsWhenStatusConfirmsPowerOff() throws Exception {
         var result =
-                powerOffWithScript("case $action in off) exit 0;; status) exit 2;; esac", Duration.ofSeconds(60));
+                powerOffWithScript(
+                        "case $action in off) exit 0;; status) exit 2;; esac",
+                        Duration.ofSeconds(60));
 
         assertThat(result.poweredOff()).isTrue();
         assertThat(Files.readString(directory.resolve("told")))
@@ -80,7 +82,10 @@ class FenceAgentProgramTest {
     void rejectsStorageOnlyAgent() throws Exception {
         var agent =
                 agent(
-                        writeScript("fence_san", FakeFenceAgent.bodySupporting("on", "off", "status")).toString(),
+                        writeScript(
+                                        "fence_san",
+                                        FakeFenceAgent.bodySupporting("on", "off", "status"))
+                                .toString(),
                         Duration.ofSeconds(60));
 
         var result = agent.powerOff(ALPHA).get(30, TimeUnit.SECONDS);
@@ -106,7 +111,10 @@ class FenceAgentProgramTest {
     void acceptsAgentThatCutsPower() throws Exception {
         var agent =
                 agent(
-                        writeScript("fence_pdu", FakeFenceAgent.bodySupporting("on", "off", "reboot")).toString(),
+                        writeScript(
+                                        "fence_pdu",
+                                        FakeFenceAgent.bodySupporting("on", "off", "reboot"))
+                                .toString(),
                         Duration.ofSeconds(60));
 
         assertThat(agent.powerOff(ALPHA).get(30, TimeUnit.SECONDS).poweredOff()).isTrue();
@@ -120,7 +128,10 @@ class FenceAgentProgramTest {
     void rejectsSbdAgentWithoutRunningIt() throws Exception {
         var agent =
                 agent(
-                        writeScript("fence_sbd", FakeFenceAgent.bodySupporting("on", "off", "status", "reboot"))
+                        writeScript(
+                                        "fence_sbd",
+                                        FakeFenceAgent.bodySupporting(
+                                                "on", "off", "status", "reboot"))
                                 .toString(),
                         Duration.ofSeconds(60));
 
@@ -141,7 +152,8 @@ class FenceAgentProgramTest {
 
     @Test
     void killsAgentOnCancellation() throws Exception {
-        var script = writeScript("echo $$ >\"%s\"; exec sleep 600".formatted(directory.resolve("pid")));
+        var script =
+                writeScript("echo $$ >\"%s\"; exec sleep 600".formatted(directory.resolve("pid")));
         var result = agent(script.toString(), Duration.ofSeconds(600)).powerOff(ALPHA);
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))

@@ -76,7 +76,9 @@ class KernelSensorsTest {
                     .as("a day later")
                     .isEqualTo(Health.HEALTHY);
             setErrorCounts(0, 0);
-            assertThat(sensor.poll().getFirst().health()).as("after a counter reset").isEqualTo(Health.HEALTHY);
+            assertThat(sensor.poll().getFirst().health())
+                    .as("after a counter reset")
+                    .isEqualTo(Health.HEALTHY);
         }
 
         @Test
@@ -156,7 +158,8 @@ class KernelSensorsTest {
             files.write(CHIP_DIR + "name", "coretemp")
                     .write("sys/devices/platform/coretemp.0/modalias", "platform:coretemp");
             Files.createSymbolicLink(
-                    root.resolve(CHIP_DIR + "device"), root.resolve("sys/devices/platform/coretemp.0"));
+                    root.resolve(CHIP_DIR + "device"),
+                    root.resolve("sys/devices/platform/coretemp.0"));
             assertThat(poll().name()).isEqualTo("coretemp.0");
         }
     }

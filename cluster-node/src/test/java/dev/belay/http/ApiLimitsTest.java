@@ -1,10 +1,10 @@
 package dev.belay.http;
 
-import java.util.concurrent.CompletableFuture;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -48,7 +48,8 @@ class ApiLimitsTest {
     @Test
     void throttlesReadsButNotHealthChecksOrCommands() {
         // With a rate of zero, no permit is refilled during the test.
-        try (var node = new TestNode(TestNode.LIMITS.withMaxVmsAndRate(10, new ApiLimits.Rate(0, 2)))) {
+        try (var node =
+                new TestNode(TestNode.LIMITS.withMaxVmsAndRate(10, new ApiLimits.Rate(0, 2)))) {
             assertThat(node.get("/api/v1/vms").status()).isEqualTo(200);
             assertThat(node.get("/api/v1/vms").status()).isEqualTo(200);
 

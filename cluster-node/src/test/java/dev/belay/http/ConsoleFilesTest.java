@@ -78,7 +78,8 @@ class ConsoleFilesTest {
         var etag = response.headers().firstValue("ETag").orElseThrow();
 
         assertThat(response.statusCode()).isEqualTo(200);
-        assertThat(response.headers().firstValue("Content-Type")).hasValue("text/html; charset=UTF-8");
+        assertThat(response.headers().firstValue("Content-Type"))
+                .hasValue("text/html; charset=UTF-8");
         assertThat(response.headers().firstValue("Cache-Control")).hasValue("no-cache");
         assertThat(get("/", "If-None-Match", etag).statusCode()).isEqualTo(304);
         assertThat(get("/", "If-None-Match", "\"old\"").statusCode()).isEqualTo(200);

@@ -79,7 +79,7 @@ class ConsolePageTest {
 
     /** Doubles the rendering delay with each attempt, to tolerate a busy machine. */
     private void awaitPage(String urlFragment, String... expectedTexts) {
-        var delaySeconds = new long[] {1}; 
+        var delaySeconds = new long[] {1};
         await().atMost(Duration.ofSeconds(200))
                 .untilAsserted(() ->
                         assertThat(renderDom(urlFragment, Duration.ofSeconds(delaySeconds[0] *= 2)))
@@ -107,7 +107,8 @@ class ConsolePageTest {
         var runRight = ((VmState.Running) node.cluster.vms().getFirst()).runRight();
         node.cluster.tell(
                 new VmName("web"),
-                new VmInput.GuestHealthReported(runRight, Optional.of("<img src=x> is on its console")));
+                new VmInput.GuestHealthReported(
+                        runRight, Optional.of("<img src=x> is on its console")));
 
         awaitPage("", "&lt;img src=x&gt; is on its console");
     }

@@ -6,12 +6,12 @@ import dev.belay.admin.NodeInfo;
 import dev.belay.admin.Readiness;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupHistory;
+import dev.belay.cluster.JournalFeed;
+import dev.belay.cluster.Singletons;
+import dev.belay.cluster.lease.DurationHistogram;
+import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.version.BuildVersion;
 import dev.belay.cluster.version.ClusterVersion;
-import dev.belay.cluster.lease.DurationHistogram;
-import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.liveness.NodeReport;
-import dev.belay.cluster.Singletons;
 import dev.belay.decision.Component;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -29,8 +29,8 @@ import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
-import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -46,8 +46,8 @@ import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.FailureForecaster;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
@@ -77,13 +77,13 @@ import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.feature.status.MetricsResource;
 import dev.belay.feature.status.StatusFeature;
-import dev.belay.feature.upgrade.UpgradeService;
 import dev.belay.feature.upgrade.UpgradeFeature;
+import dev.belay.feature.upgrade.UpgradeService;
 import dev.belay.feature.upgrade.UpgradeStatus;
 import dev.belay.feature.vm.VmFeature;
 import dev.belay.importer.disk.ImportStagingArea;
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Epoch;
@@ -130,7 +130,12 @@ import org.apache.pekko.util.ByteString;
  * through the public fields.
  */
 public final class FakeCluster
-        implements ClusterReader, EntityRequests, ServerQueries, AccountStore, DrillService, UpgradeService {
+        implements ClusterReader,
+                EntityRequests,
+                ServerQueries,
+                AccountStore,
+                DrillService,
+                UpgradeService {
     /**
      * Must be set before the API is created. If empty, the node refuses imports, as a witness does.
      */
@@ -155,6 +160,7 @@ public final class FakeCluster
     private final Map<String, VmState> vms = new TreeMap<>();
     public final FakeFeed feed = new FakeFeed();
     public final List<VmInput.Request> requests = new CopyOnWriteArrayList<>();
+
     /** Maps each reachable server to the reasons why it cannot run a VM. */
     public volatile Map<ServerName, List<String>> eligibilityProblems =
             Map.of(ALPHA, List.of(), BETA, List.of());
@@ -229,7 +235,8 @@ public final class FakeCluster
             Singleton<I, ?, S> singleton, I input, Optional<RequestAudited> audit) {
         if (input instanceof MembershipInput && !state(Singletons.MEMBERS).isFounded()) {
             return CompletableFuture.completedFuture(
-                    new Reply.Refused<>(Reason.UNSUPPORTED, MembershipStateMachine.STATIC_MEMBERSHIP_MESSAGE));
+                    new Reply.Refused<>(
+                            Reason.UNSUPPORTED, MembershipStateMachine.STATIC_MEMBERSHIP_MESSAGE));
         }
         if (input instanceof ImageInput) {
             audit.ifPresent(auditEntries::add);
@@ -238,7 +245,10 @@ public final class FakeCluster
             beforeImageRemoval.run();
         }
         boolean isAccessRequest = input instanceof AccessInput;
-        var time = isAccessRequest ? Instant.now() : input instanceof DrillPlanInput ? drillRequestTime : START;
+        var time =
+                isAccessRequest
+                        ? Instant.now()
+                        : input instanceof DrillPlanInput ? drillRequestTime : START;
         var decision = singleton.rules().decide(singletons.state(singleton), time, input);
         if (decision instanceof Rejected<?, ?>(var reason, var message)) {
             return CompletableFuture.completedFuture(new Reply.Refused<>(reason, message));
@@ -246,7 +256,8 @@ public final class FakeCluster
         if (decision instanceof Accepted<?, ?>(var events, _)) {
             events.forEach(singletons::apply);
             events.forEach(event ->
-                    backupHistory.apply(new JournalFeed.Entry(0, singleton.persistenceId(), 0, event)));
+                    backupHistory.apply(
+                            new JournalFeed.Entry(0, singleton.persistenceId(), 0, event)));
             if (isAccessRequest) {
                 Stream.concat(audit.stream(), events.stream())
                         .forEach(event -> feed.append(singleton.persistenceId(), event));
@@ -375,7 +386,9 @@ public final class FakeCluster
 
     public void clearAlphaReservations() {
         var live = (ServerState.Live) alpha;
-        alpha = new ServerState.Live(live.server(), Map.of(), live.failures(), live.fencingSuspension());
+        alpha =
+                new ServerState.Live(
+                        live.server(), Map.of(), live.failures(), live.fencingSuspension());
     }
 
     /**
@@ -394,7 +407,9 @@ public final class FakeCluster
      */
     public synchronized Reply<VmState> tell(VmName vm, VmInput input) {
         now = now.plusMillis(100);
-        var decision = VmStateMachine.decide(state(vm), new VmDecisionContext(now, "gamma", view()), input);
+        var decision =
+                VmStateMachine.decide(
+                        state(vm), new VmDecisionContext(now, "gamma", view()), input);
         return switch (decision) {
             case Ignored<?, ?> _ -> new Reply.Done<>(state(vm));
             case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
@@ -424,7 +439,10 @@ public final class FakeCluster
                             new VmInput.ReplicaStarted(
                                     runRight, "", List.of(new VmInput.Timing("QEMU started", 42))));
             case VmAction.StopReplica(var runRight, _) ->
-                    tell(vm, new VmInput.ReplicaGone(runRight, VmInput.Cause.STOPPED, "stop requested"));
+                    tell(
+                            vm,
+                            new VmInput.ReplicaGone(
+                                    runRight, VmInput.Cause.STOPPED, "stop requested"));
             case VmAction.PrepareSecondary(var secondary, _, _, _, _) ->
                     tell(
                             vm,
@@ -460,7 +478,10 @@ public final class FakeCluster
         var incarnation = new Incarnation(1);
         var evidence = new Evidence(START, "beta", "no heartbeat from alpha");
         tell(vm, new VmInput.ServerLost(ALPHA, incarnation, List.of(evidence)));
-        tell(vm, new VmInput.FenceProved(ALPHA, incarnation, new FencingProof(FencingProof.Kind.LEASE, "", START)));
+        tell(
+                vm,
+                new VmInput.FenceProved(
+                        ALPHA, incarnation, new FencingProof(FencingProof.Kind.LEASE, "", START)));
     }
 
     synchronized VmState state(VmName vm) {
@@ -474,7 +495,8 @@ public final class FakeCluster
 
     private CompletionStage<Reply<GuestStreams>> open(GuestEndpoint endpoint) {
         return CompletableFuture.completedFuture(
-                guestOutput.<Reply<GuestStreams>>map(output ->
+                guestOutput
+                        .<Reply<GuestStreams>>map(output ->
                                 new Reply.Done<>(
                                         new GuestStreams(
                                                 Source.single(ByteString.fromString(output))
@@ -549,8 +571,8 @@ public final class FakeCluster
         var formatsByDisk = new HashMap<String, String>();
         for (var disk : spec.disks()) {
             disk.path()
-                    .ifPresent(
-                            path -> formatsByDisk.put(disk.name(), ImageNames.format(path).orElse("raw")));
+                    .ifPresent(path ->
+                            formatsByDisk.put(disk.name(), ImageNames.format(path).orElse("raw")));
         }
         return formatsByDisk;
     }
@@ -658,7 +680,10 @@ public final class FakeCluster
                 List.of(
                         new UpgradeStatus.Node(ALPHA, Optional.of(new BuildVersion("0.3", 2))),
                         new UpgradeStatus.Node(
-                                BETA, Optional.of(BuildVersion.parse(betaRunsOldRelease ? "0.0.0" : "2-0_3"))),
+                                BETA,
+                                Optional.of(
+                                        BuildVersion.parse(
+                                                betaRunsOldRelease ? "0.0.0" : "2-0_3"))),
                         new UpgradeStatus.Node(new ServerName("witness"), Optional.empty())));
     }
 
@@ -843,7 +868,8 @@ public final class FakeCluster
 
     @Override
     public Optional<String> versionRefusal(int requiredVersion) {
-        return Optional.of("beta has an older release").filter(_ -> isUpdating && requiredVersion > version);
+        return Optional.of("beta has an older release")
+                .filter(_ -> isUpdating && requiredVersion > version);
     }
 
     public ApiContext context(ApiLimits limits, Endpoint endpoint) {
@@ -854,7 +880,11 @@ public final class FakeCluster
         return new MembershipResource(
                 context(
                         ApiLimits.DEFAULT,
-                        new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty())),
+                        new Endpoint(
+                                "127.0.0.1",
+                                0,
+                                new SharedTokenAuth(Optional.empty()),
+                                Optional.empty())),
                 membershipContext());
     }
 
@@ -915,7 +945,8 @@ public final class FakeCluster
                             new EligibilityReport(
                                     eligibilityProblems.get(server),
                                     eligibilityWarnings,
-                                    detectedFormats.getOrDefault(server, formatsFromFileNames(spec)));
+                                    detectedFormats.getOrDefault(
+                                            server, formatsFromFileNames(spec)));
                     case ServerQueryHandler.ListDisks _ when isAlpha ->
                             new ServerQueryHandler.DisksListed(List.copyOf(diskFiles));
                     case ServerQueryHandler.RemoveDisk(var file, _) ->
@@ -924,17 +955,23 @@ public final class FakeCluster
                                             ? Optional.empty()
                                             : Optional.of("it is in use"));
                     case ServerQueryHandler.GetLockstepStatistics(var vm, _) ->
-                            new ServerQueryHandler.LockstepStatisticsResponse(Optional.of(lockstepStatistics(vm)));
+                            new ServerQueryHandler.LockstepStatisticsResponse(
+                                    Optional.of(lockstepStatistics(vm)));
                     case ServerQueryHandler.GetLoad(var vm, var day, _) when isAlpha ->
                             new ServerQueryHandler.LoadResponse(loadHistory.samples(vm, day));
-                    case ServerQueryHandler.GetStorageStatus _ when respondsToStorageQueries -> storageStatus;
-                    case ServerQueryHandler.GetClockLag _ -> new ServerQueryHandler.ClockLagResponse(clockLag);
-                    case ServerQueryHandler.ListTransfers _ -> new ServerQueryHandler.TransfersListed(vmTransfers);
-                    case ServerQueryHandler.GetProgressEstimates _ -> new ServerQueryHandler.ProgressEstimatesResponse(progressEstimates);
+                    case ServerQueryHandler.GetStorageStatus _ when respondsToStorageQueries ->
+                            storageStatus;
+                    case ServerQueryHandler.GetClockLag _ ->
+                            new ServerQueryHandler.ClockLagResponse(clockLag);
+                    case ServerQueryHandler.ListTransfers _ ->
+                            new ServerQueryHandler.TransfersListed(vmTransfers);
+                    case ServerQueryHandler.GetProgressEstimates _ ->
+                            new ServerQueryHandler.ProgressEstimatesResponse(progressEstimates);
                     case ServerQueryHandler.ReadConsole _ when isAlpha ->
                             new ServerQueryHandler.ConsoleRead(
                                     consoleOutput.map(text -> new ConsoleLog(new Epoch(1), text)));
-                    case ServerQueryHandler.ListImages _ when imageStatusByServer.containsKey(server) ->
+                    case ServerQueryHandler.ListImages _
+                            when imageStatusByServer.containsKey(server) ->
                             new ServerQueryHandler.ImagesListed(imageStatusByServer.get(server));
                     default -> null;
                 };

@@ -194,7 +194,9 @@ class HttpApiTest {
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.path("primary").asText()).isEqualTo("beta");
         assertThat(vm.path("secondary").asText()).isEqualTo("alpha");
-        assertThat(vm.path("failovers").asInt()).as("a switchover does not count as a failover").isZero();
+        assertThat(vm.path("failovers").asInt())
+                .as("a switchover does not count as a failover")
+                .isZero();
         assertThat(node.get("/api/v1/vms/web/failovers").body().at("/0/planned").asBoolean())
                 .isTrue();
 
@@ -219,7 +221,8 @@ class HttpApiTest {
         assertThat(vm.path("progress").toString())
                 .isEqualTo("{\"stage\":\"DISKS\",\"percent\":0,\"secondsLeft\":null}");
 
-        node.cluster.progressEstimates = new ProgressEstimates(Map.of(), Map.of(WEB, Duration.ofSeconds(230)));
+        node.cluster.progressEstimates =
+                new ProgressEstimates(Map.of(), Map.of(WEB, Duration.ofSeconds(230)));
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.at("/progress/secondsLeft").asInt()).isEqualTo(230);
         assertThat(vm.path("explanation").asText()).contains(" 0%", "4 minutes", "protected");
@@ -261,7 +264,8 @@ class HttpApiTest {
         node.createVm("web");
         var incarnation = new Incarnation(1);
         var evidence = new Evidence(FakeCluster.START, "beta", "no heartbeat from alpha");
-        node.cluster.tell(WEB, new VmInput.ServerLost(FakeCluster.ALPHA, incarnation, List.of(evidence)));
+        node.cluster.tell(
+                WEB, new VmInput.ServerLost(FakeCluster.ALPHA, incarnation, List.of(evidence)));
 
         var ongoingFailovers = node.get("/api/v1/vms/web/failovers").body();
         assertThat(ongoingFailovers).hasSize(1);
@@ -289,7 +293,8 @@ class HttpApiTest {
         assertThat(report.path("from").asText()).isEqualTo("alpha");
         assertThat(report.path("totalMs").asLong()).isPositive();
         var firstStep = report.at("/steps/0");
-        assertThat(fieldNames(firstStep)).containsExactly("at", "afterMs", "where", "what", "tookMs");
+        assertThat(fieldNames(firstStep))
+                .containsExactly("at", "afterMs", "where", "what", "tookMs");
         assertThat(firstStep.path("what").asText()).contains("no heartbeat from alpha");
         assertThat(firstStep.path("afterMs").asLong()).isZero();
         assertThat(firstStep.path("tookMs").isNull()).isTrue();
@@ -304,7 +309,8 @@ class HttpApiTest {
         node.cluster.isPartitioned = isPartitioned;
 
         var vmResponse = node.get("/api/v1/vms/web");
-        assertThat(vmResponse.body().path("current").toString()).isEqualTo(String.valueOf(!isPartitioned));
+        assertThat(vmResponse.body().path("current").toString())
+                .isEqualTo(String.valueOf(!isPartitioned));
         for (var response : List.of(vmResponse, node.get("/api/v1/vms/web/failovers"))) {
             assertThat(response.status()).isEqualTo(200);
             assertThat(response.raw().headers().firstValue("Belay-Current"))
@@ -447,7 +453,8 @@ class HttpApiTest {
     @Test
     void mergesIdenticalReasonsOfSeveralServers() {
         var reasons = List.of("This server has no bridge 'br7'.");
-        node.cluster.eligibilityProblems = Map.of(FakeCluster.ALPHA, reasons, FakeCluster.BETA, reasons);
+        node.cluster.eligibilityProblems =
+                Map.of(FakeCluster.ALPHA, reasons, FakeCluster.BETA, reasons);
 
         assertProblem(
                 node.createVm("web"),
@@ -459,7 +466,8 @@ class HttpApiTest {
     @Test
     void rejectsUnsupportedLevelBeforeQueryingServers() {
         var reasons = List.of("The disk is SHARED.");
-        node.cluster.eligibilityProblems = Map.of(FakeCluster.ALPHA, reasons, FakeCluster.BETA, reasons);
+        node.cluster.eligibilityProblems =
+                Map.of(FakeCluster.ALPHA, reasons, FakeCluster.BETA, reasons);
         var spec =
                 TestNode.spec("two")
                         .replace(
@@ -476,7 +484,8 @@ class HttpApiTest {
 
     @Test
     void acceptsVmWhenOneServerIsEligibleOrNoneResponds() {
-        node.cluster.eligibilityProblems = Map.of(FakeCluster.ALPHA, List.of("full"), FakeCluster.BETA, List.of());
+        node.cluster.eligibilityProblems =
+                Map.of(FakeCluster.ALPHA, List.of("full"), FakeCluster.BETA, List.of());
         assertThat(node.createVm("web").status()).isEqualTo(201);
 
         node.cluster.eligibilityProblems = Map.of();
@@ -523,7 +532,9 @@ class HttpApiTest {
     @Test
     void considersOnlyServersAllowedByPlacement() {
         assertProblem(
-                create(specWithMemory(513).replaceFirst("\\{", "{\"placement\": {\"only\": [\"beta\"]}, ")),
+                create(
+                        specWithMemory(513)
+                                .replaceFirst("\\{", "{\"placement\": {\"only\": [\"beta\"]}, ")),
                 422,
                 "no-server-fits",
                 "placement.only. beta: This server has only 512 MiB");
@@ -579,7 +590,8 @@ class HttpApiTest {
         assertProblem(node.get("/api/v1/vms/web"), 503, "not-answering", "Nothing was changed");
 
         node.cluster.isUnresponsive = false;
-        node.cluster.vmRequestFailure = Optional.of(new IllegalStateException("journal lost its leader"));
+        node.cluster.vmRequestFailure =
+                Optional.of(new IllegalStateException("journal lost its leader"));
         assertProblem(
                 node.send("DELETE", "/api/v1/vms/web?force=true", "", ""),
                 503,

@@ -3,8 +3,8 @@ package dev.belay.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tls.ClientTls;
+import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -31,10 +31,14 @@ class HttpsRedirectTest {
 
     @Test
     void httpsRedirectAppliesToWebConsoleButNotToApi(@TempDir Path directory) throws Exception {
-        var certificate = SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
+        var certificate =
+                SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         var endpoint =
                 new Endpoint(
-                        "127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.of(certificate.sslContext()));
+                        "127.0.0.1",
+                        0,
+                        new SharedTokenAuth(Optional.empty()),
+                        Optional.of(certificate.sslContext()));
         var server =
                 HttpServer.start(
                                 TEST_KIT.system(),
@@ -48,10 +52,12 @@ class HttpsRedirectTest {
                         .followRedirects(HttpClient.Redirect.NORMAL)
                         .sslContext(ClientTls.pinnedTo(Optional.of(certificate.fingerprint())))
                         .build()) {
-            var page = client.send(HttpRequest.newBuilder(httpUrl).build(), BodyHandlers.ofString());
+            var page =
+                    client.send(HttpRequest.newBuilder(httpUrl).build(), BodyHandlers.ofString());
             assertThat(page.uri()).hasScheme("https");
             assertThat(page.body()).contains("Belay");
-            var serverCertificate = (X509Certificate) page.sslSession().orElseThrow().getPeerCertificates()[0];
+            var serverCertificate =
+                    (X509Certificate) page.sslSession().orElseThrow().getPeerCertificates()[0];
             assertThat(serverCertificate.getExtendedKeyUsage())
                     .as("serverAuth")
                     .containsExactly("1.3.6.1.5.5.7.3.1");

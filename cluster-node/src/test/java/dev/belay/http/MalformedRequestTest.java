@@ -118,7 +118,9 @@ class MalformedRequestTest {
         var response = sendRaw("", garbage);
 
         if (!response.isEmpty()) {
-            assertThat(response).startsWith("HTTP/1.1 4").contains("urn:belay:problem:", "\"hint\"");
+            assertThat(response)
+                    .startsWith("HTTP/1.1 4")
+                    .contains("urn:belay:problem:", "\"hint\"");
         }
     }
 

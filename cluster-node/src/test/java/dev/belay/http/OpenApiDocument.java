@@ -35,7 +35,9 @@ final class OpenApiDocument {
     private OpenApiDocument() {
         try (var in = HttpApi.class.getResourceAsStream("openapi.yaml")) {
             document = new YAMLMapper().readTree(Objects.requireNonNull(in));
-            document.path("components").path("schemas").forEach(OpenApiDocument::toStrictJsonSchema);
+            document.path("components")
+                    .path("schemas")
+                    .forEach(OpenApiDocument::toStrictJsonSchema);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -64,8 +66,10 @@ final class OpenApiDocument {
 
     void assertResponseConforms(String method, HttpResponse<String> response) throws IOException {
         var path = response.uri().getRawPath();
-        var description = "%s %s: %d %s".formatted(method, path, response.statusCode(), response.body());
-        var contentType = response.headers().firstValue("Content-Type").orElse("").replaceFirst(";.*", "");
+        var description =
+                "%s %s: %d %s".formatted(method, path, response.statusCode(), response.body());
+        var contentType =
+                response.headers().firstValue("Content-Type").orElse("").replaceFirst(";.*", "");
         var content =
                 operation(method, path)
                         .map(operation -> responseSpec(operation, response.statusCode()))
@@ -73,7 +77,10 @@ final class OpenApiDocument {
                         .orElseGet(() -> resolve("#/components/responses/Failure"))
                         .path("content");
 
-        assertThat(content.properties()).as(description).extracting(Map.Entry::getKey).contains(contentType);
+        assertThat(content.properties())
+                .as(description)
+                .extracting(Map.Entry::getKey)
+                .contains(contentType);
         if (contentType.endsWith("json")) {
             var schema = content.path(contentType).path("schema");
             assertThat(validatorFor(schema).validate(new ObjectMapper().readTree(response.body())))

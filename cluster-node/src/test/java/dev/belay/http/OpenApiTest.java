@@ -10,10 +10,10 @@ import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.drill.Drill;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.status.VmCondition;
-import dev.belay.decision.status.VmForecast;
 import dev.belay.decision.status.Forecast;
 import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.status.VmForecast;
 import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.feature.access.AccessResource;
@@ -33,17 +33,17 @@ import dev.belay.feature.vm.DiskFileView;
 import dev.belay.feature.vm.DiskResource;
 import dev.belay.feature.vm.FailoverView;
 import dev.belay.feature.vm.VmView;
+import dev.belay.model.DesiredState;
+import dev.belay.model.VmName;
+import dev.belay.model.WireNames;
 import dev.belay.model.spec.CloudInit;
 import dev.belay.model.spec.CloudNetwork;
-import dev.belay.model.DesiredState;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Placement;
-import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.model.WireNames;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.spec.SpecFields;
@@ -113,8 +113,8 @@ class OpenApiTest {
                         path.getValue().properties().stream()
                                 .filter(entry -> !entry.getKey().equals("parameters"))
                                 .map(entry -> entry.getKey().toUpperCase(java.util.Locale.ROOT))
-                                .forEach(
-                                        method -> operations.add(new Operation(method, path.getKey()))));
+                                .forEach(method ->
+                                        operations.add(new Operation(method, path.getKey()))));
         return operations;
     }
 
@@ -126,7 +126,9 @@ class OpenApiTest {
             documented.add(matcher.group(1) + " " + matcher.group(2));
         }
 
-        assertThat(operations().stream().map(operation -> operation.method() + " " + operation.path()))
+        assertThat(
+                        operations().stream()
+                                .map(operation -> operation.method() + " " + operation.path()))
                 .containsExactlyInAnyOrderElementsOf(documented);
     }
 
@@ -198,8 +200,7 @@ class OpenApiTest {
     @ParameterizedTest
     @MethodSource("recordsBySchemaName")
     void schemaHasSameFieldsAsRecord(String name, Class<? extends Record> type) {
-        var fields =
-                Arrays.stream(type.getRecordComponents()).map(WireNames::of).toList();
+        var fields = Arrays.stream(type.getRecordComponents()).map(WireNames::of).toList();
 
         // The API shows a slot for each device, but slots are stored in VmSpec rather than in the
         // device's record.
@@ -209,7 +210,8 @@ class OpenApiTest {
         assertThat(textValues(schema(name).path("required")))
                 .containsExactlyElementsOf(
                         fields.stream()
-                                .filter(field -> !SpecFields.FLAGS_OMITTED_WHEN_FALSE.contains(field))
+                                .filter(field ->
+                                        !SpecFields.FLAGS_OMITTED_WHEN_FALSE.contains(field))
                                 .filter(field -> !List.of("vlan", "ipv6", "apart").contains(field))
                                 .toList());
     }
@@ -238,7 +240,8 @@ class OpenApiTest {
                 .containsExactlyElementsOf(SpecFields.STATUS_FIELDS);
         var fieldNames = new TreeSet<>(statusComponents.stream().map(WireNames::of).toList());
         fieldNames.addAll(SpecFields.names());
-        assertThat(textValues(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(fieldNames);
+        assertThat(textValues(schema("VM").path("required")))
+                .containsExactlyInAnyOrderElementsOf(fieldNames);
         // These fields are present only when they are set.
         fieldNames.addAll(
                 List.of(
@@ -278,8 +281,10 @@ class OpenApiTest {
         assertThat(enumValues("Concern", "kind")).isEqualTo(enumNames(Concern.Kind.values()));
         assertThat(enumValues("Concern", "urgency")).isEqualTo(enumNames(Concern.Urgency.values()));
         assertThat(enumValues("Fate", "outcome")).isEqualTo(enumNames(VmForecast.Outcome.values()));
-        assertThat(enumValues("Measured", "outcome")).isEqualTo(enumNames(VmForecast.Outcome.values()));
-        assertThat(enumValues("PastDrill", "course")).isEqualTo(enumNames(DrillPlan.Verdict.values()));
+        assertThat(enumValues("Measured", "outcome"))
+                .isEqualTo(enumNames(VmForecast.Outcome.values()));
+        assertThat(enumValues("PastDrill", "course"))
+                .isEqualTo(enumNames(DrillPlan.Verdict.values()));
         assertThat(enumValues("Drill", "stage")).isEqualTo(enumNames(Drill.Stage.values()));
     }
 
@@ -289,8 +294,7 @@ class OpenApiTest {
 
         assertThat(propertyNames("Readiness"))
                 .containsExactlyElementsOf(
-                        Stream.concat(fields.map(WireNames::of), Stream.of("disarmed"))
-                                .toList());
+                        Stream.concat(fields.map(WireNames::of), Stream.of("disarmed")).toList());
     }
 
     @Test
@@ -318,7 +322,11 @@ class OpenApiTest {
     private boolean isListed(Problem.Code code) {
         return document.path("paths").findValues("responses").stream()
                 .map(responses -> responses.path(String.valueOf(code.status())).path("$ref"))
-                .map(reference -> document.at(reference.asText().substring(Math.min(1, reference.asText().length()))))
+                .map(reference ->
+                        document.at(
+                                reference
+                                        .asText()
+                                        .substring(Math.min(1, reference.asText().length()))))
                 .map(response -> response.path("description").asText())
                 .anyMatch(text -> text.matches(".*\\b" + code.id() + "\\b.*"));
     }

@@ -9,7 +9,8 @@ import java.util.List;
 public final class ProblemAssert {
     private ProblemAssert() {}
 
-    public static void assertProblem(Response response, int status, String code, String... detailFragments) {
+    public static void assertProblem(
+            Response response, int status, String code, String... detailFragments) {
         assertThat(response.body().path("type").asText())
                 .as("%s", response.body())
                 .isEqualTo("urn:belay:problem:" + code);
@@ -22,8 +23,9 @@ public final class ProblemAssert {
         assertThat(response.body().path("instance").asText())
                 .isEqualTo(response.raw().uri().getRawPath());
         assertThat(response.body().path("detail").asText())
-                .satisfies(
-                        text -> List.of(detailFragments).forEach(fragment -> assertThat(text).contains(fragment)));
+                .satisfies(text ->
+                        List.of(detailFragments)
+                                .forEach(fragment -> assertThat(text).contains(fragment)));
         assertThat(response.body().toString()).doesNotContain("Exception", "\\tat ");
     }
 }

@@ -29,7 +29,8 @@ class SocketPeerTest {
                 var accepted = server.accept()) {
             var remoteAddress = (InetSocketAddress) accepted.getRemoteSocketAddress();
             var localAddress = (InetSocketAddress) accepted.getLocalSocketAddress();
-            assertThat(new SocketPeer(remoteAddress, localAddress, PROC).uid()).isEqualTo(OptionalInt.of(uid));
+            assertThat(new SocketPeer(remoteAddress, localAddress, PROC).uid())
+                    .isEqualTo(OptionalInt.of(uid));
 
             client.close();
 
@@ -54,7 +55,8 @@ class SocketPeerTest {
         assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 65534, 77)).isRoot())
                 .isFalse();
         assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 0)).isRoot()).isFalse();
-        assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "04", 0, 77)).isRoot()).isFalse();
+        assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "04", 0, 77)).isRoot())
+                .isFalse();
     }
 
     /**
@@ -63,7 +65,8 @@ class SocketPeerTest {
      */
     @Test
     void ignoresOtherConnectionFromSamePort() throws IOException {
-        assertThat(peer(tcpEntry("0100007F:C350", "0200007F:1CB6", "01", 0, 77)).isRoot()).isFalse();
+        assertThat(peer(tcpEntry("0100007F:C350", "0200007F:1CB6", "01", 0, 77)).isRoot())
+                .isFalse();
     }
 
     @Test
@@ -71,7 +74,8 @@ class SocketPeerTest {
         var remoteClient = new InetSocketAddress("192.0.2.7", 50_000);
         Files.createDirectories(fakeProc.resolve("net"));
         Files.writeString(
-                fakeProc.resolve("net/tcp"), tcpEntry("070200C0:C350", "0100007F:1CB6", "01", 0, 77));
+                fakeProc.resolve("net/tcp"),
+                tcpEntry("070200C0:C350", "0100007F:1CB6", "01", 0, 77));
 
         assertThat(new SocketPeer(remoteClient, SERVER, fakeProc).isRoot()).isFalse();
     }

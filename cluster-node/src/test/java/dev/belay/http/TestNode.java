@@ -58,7 +58,11 @@ public final class TestNode implements AutoCloseable {
     /** Starts the endpoint for remote clients, with a self-signed certificate. */
     public TestNode(SelfSignedCertificate certificate) {
         this(
-                new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty())
+                new Endpoint(
+                                "127.0.0.1",
+                                0,
+                                new SharedTokenAuth(Optional.empty()),
+                                Optional.empty())
                         .withRemoteAccess(new Endpoint.RemoteAccess("127.0.0.1", certificate))
                         .remoteEndpoint()
                         .orElseThrow(),
@@ -68,7 +72,8 @@ public final class TestNode implements AutoCloseable {
     /** Applies {@code setup} to the fake cluster before the API is created. */
     public TestNode(Consumer<FakeCluster> setup) {
         this(
-                new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty()),
+                new Endpoint(
+                        "127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty()),
                 LIMITS,
                 setup);
     }
@@ -90,12 +95,15 @@ public final class TestNode implements AutoCloseable {
         var invitation = Secrets.newInvitationCode();
         var request =
                 new AccessInput.AddUser(
-                        name, new Permissions(Role.VIEWER, List.of()), Secrets.hashInvitation(invitation));
+                        name,
+                        new Permissions(Role.VIEWER, List.of()),
+                        Secrets.hashInvitation(invitation));
         cluster.request(request, Caller.ROOT.auditEvent(request));
         return invitation;
     }
 
-    public record Response(int status, String contentType, JsonNode body, HttpResponse<String> raw) {}
+    public record Response(
+            int status, String contentType, JsonNode body, HttpResponse<String> raw) {}
 
     public URI uri() {
         return server.uri();
@@ -128,7 +136,9 @@ public final class TestNode implements AutoCloseable {
             return new Response(
                     response.statusCode(),
                     responseType,
-                    responseType.contains("json") ? MAPPER.readTree(response.body()) : MAPPER.nullNode(),
+                    responseType.contains("json")
+                            ? MAPPER.readTree(response.body())
+                            : MAPPER.nullNode(),
                     response);
         } catch (IOException e) {
             throw new UncheckedIOException(e);

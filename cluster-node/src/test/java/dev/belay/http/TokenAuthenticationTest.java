@@ -33,7 +33,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * calling the routes directly.
  */
 class TokenAuthenticationTest {
-    private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "token-auth");
+    private static final ActorSystem<Void> SYSTEM =
+            ActorSystem.create(Behaviors.empty(), "token-auth");
     private static final String TOKEN = "0123456789abcdef/+==";
     private static final String REMOTE_ADDRESS = "192.0.2.7";
 
@@ -47,7 +48,9 @@ class TokenAuthenticationTest {
         var ownerOnly =
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
         var file = Files.createFile(directory.resolve("token"), ownerOnly);
-        authenticator = new SharedTokenAuth(Optional.of(SharedToken.read(Files.writeString(file, TOKEN + "\n"))));
+        authenticator =
+                new SharedTokenAuth(
+                        Optional.of(SharedToken.read(Files.writeString(file, TOKEN + "\n"))));
     }
 
     @AfterAll
@@ -65,13 +68,16 @@ class TokenAuthenticationTest {
                 .apply(
                         authorization.isEmpty()
                                 ? remoteRequest
-                                : remoteRequest.addHeader(RawHeader.create("Authorization", authorization)))
+                                : remoteRequest.addHeader(
+                                        RawHeader.create("Authorization", authorization)))
                 .toCompletableFuture()
                 .join();
     }
 
     private int status(String clientAddress, String authorization) throws Exception {
-        return send(HttpRequest.GET("/api/v1/vms"), clientAddress, authorization).status().intValue();
+        return send(HttpRequest.GET("/api/v1/vms"), clientAddress, authorization)
+                .status()
+                .intValue();
     }
 
     private static JsonNode body(HttpResponse response) throws IOException {
@@ -105,7 +111,9 @@ class TokenAuthenticationTest {
                     "Bearer " + TOKEN + "=",
                     "Bearer " + TOKEN.substring(1)
                 }) {
-            assertThat(status(clientAddress, invalidHeader)).as("'%s'", invalidHeader).isEqualTo(401);
+            assertThat(status(clientAddress, invalidHeader))
+                    .as("'%s'", invalidHeader)
+                    .isEqualTo(401);
         }
     }
 
@@ -135,11 +143,14 @@ class TokenAuthenticationTest {
         var response = send(createRequest, REMOTE_ADDRESS, "Bearer another");
 
         assertThat(response.status().intValue()).isEqualTo(401);
-        assertThat(response.getHeader("WWW-Authenticate").orElseThrow().value()).isEqualTo("Bearer");
-        assertThat(body(response).path("type").asText()).isEqualTo("urn:belay:problem:unauthorized");
+        assertThat(response.getHeader("WWW-Authenticate").orElseThrow().value())
+                .isEqualTo("Bearer");
+        assertThat(body(response).path("type").asText())
+                .isEqualTo("urn:belay:problem:unauthorized");
         assertThat(body(response).path("hint").asText()).contains("--token-file", "Bearer");
         assertThat(cluster.vms()).isEmpty();
-        assertThat(send(createRequest, REMOTE_ADDRESS, "Bearer " + TOKEN).status().intValue()).isEqualTo(201);
+        assertThat(send(createRequest, REMOTE_ADDRESS, "Bearer " + TOKEN).status().intValue())
+                .isEqualTo(201);
         assertThat(cluster.vms()).hasSize(1);
     }
 
@@ -150,16 +161,22 @@ class TokenAuthenticationTest {
     void exchangesTokenForSessionCookie() throws Exception {
         var loginRequest = HttpRequest.POST("/api/v1/session");
         assertThat(send(loginRequest, REMOTE_ADDRESS, "").status().intValue()).isEqualTo(401);
-        assertThat(send(loginRequest, "127.0.0.1", "Bearer another").status().intValue()).isEqualTo(401);
+        assertThat(send(loginRequest, "127.0.0.1", "Bearer another").status().intValue())
+                .isEqualTo(401);
 
-        var setCookie = send(loginRequest, REMOTE_ADDRESS, "Bearer " + TOKEN).getHeader("Set-Cookie").orElseThrow();
+        var setCookie =
+                send(loginRequest, REMOTE_ADDRESS, "Bearer " + TOKEN)
+                        .getHeader("Set-Cookie")
+                        .orElseThrow();
         assertThat(setCookie.value())
                 .contains("HttpOnly", "SameSite=Strict")
                 .doesNotContain(TOKEN, TOKEN.substring(0, 16));
         var cookie = setCookie.value().substring(0, setCookie.value().indexOf(';'));
 
-        assertThat(send(requestWithCookie(cookie), REMOTE_ADDRESS, "").status().intValue()).isEqualTo(200);
-        assertThat(send(requestWithCookie(cookie + "0"), REMOTE_ADDRESS, "").status().intValue()).isEqualTo(401);
+        assertThat(send(requestWithCookie(cookie), REMOTE_ADDRESS, "").status().intValue())
+                .isEqualTo(200);
+        assertThat(send(requestWithCookie(cookie + "0"), REMOTE_ADDRESS, "").status().intValue())
+                .isEqualTo(401);
     }
 
     /** Unlike a token, a cookie is sent by the browser automatically. */
@@ -187,10 +204,14 @@ class TokenAuthenticationTest {
     void unauthenticatedHealthCheckReturnsOnlyStatus() throws Exception {
         var readinessRequest = HttpRequest.GET("/api/v1/health/ready");
 
-        assertThat(body(send(HttpRequest.GET("/api/v1/health/live"), REMOTE_ADDRESS, "")).toString())
+        assertThat(
+                        body(send(HttpRequest.GET("/api/v1/health/live"), REMOTE_ADDRESS, ""))
+                                .toString())
                 .isEqualTo("{\"live\":true}");
-        assertThat(body(send(readinessRequest, REMOTE_ADDRESS, "")).toString()).isEqualTo("{\"ready\":true}");
-        assertThat(body(send(readinessRequest, REMOTE_ADDRESS, "Bearer " + TOKEN)).has("node")).isTrue();
+        assertThat(body(send(readinessRequest, REMOTE_ADDRESS, "")).toString())
+                .isEqualTo("{\"ready\":true}");
+        assertThat(body(send(readinessRequest, REMOTE_ADDRESS, "Bearer " + TOKEN)).has("node"))
+                .isTrue();
     }
 
     /** Verifies that the HTTP server passes the client address to the authentication check. */
@@ -207,7 +228,8 @@ class TokenAuthenticationTest {
 
         assertThat(new Endpoint("0.0.0.0", 1, noToken, Optional.empty()).isOpenToAll()).isTrue();
         assertThat(new Endpoint("192.0.2.1", 1, noToken, Optional.empty()).isOpenToAll()).isTrue();
-        assertThat(new Endpoint("0.0.0.0", 1, authenticator, Optional.empty()).isOpenToAll()).isFalse();
+        assertThat(new Endpoint("0.0.0.0", 1, authenticator, Optional.empty()).isOpenToAll())
+                .isFalse();
         assertThat(new Endpoint("127.0.0.1", 1, noToken, Optional.empty()).isOpenToAll()).isFalse();
         assertThat(new Endpoint("localhost", 1, noToken, Optional.empty()).isOpenToAll()).isFalse();
     }

@@ -24,6 +24,7 @@ import org.apache.commons.compress.compressors.zstandard.ZstdCompressorOutputStr
 
 /**
  * Packages a raw disk as a VM export of another hypervisor, for the import tests.
+ *
  * @param directory the output directory
  * @param disk the raw disk; its size must be a multiple of 1 MiB
  */
@@ -68,12 +69,15 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
                         "-b",
                         "base.vmdk",
                         path("base-000001.vmdk"));
-                yield Files.write(directory.resolve("vm.vmx"), descriptions("base-000001.vmdk").vmx());
+                yield Files.write(
+                        directory.resolve("vm.vmx"), descriptions("base-000001.vmdk").vmx());
             }
             case HYPER_V -> writeHyperV();
             case HYPER_V_XML -> {
                 convert(disk, "Virtual Hard Disks/c.vhd", "vpc", "-o", "force_size=on");
-                Files.write(hyperVMachinesDirectory().resolve("vm.xml"), descriptions("D:\\VMs\\c.vhd").hyperVXml());
+                Files.write(
+                        hyperVMachinesDirectory().resolve("vm.xml"),
+                        descriptions("D:\\VMs\\c.vhd").hyperVXml());
                 yield directory;
             }
             case XVA -> writeXva(ZstdCompressorOutputStream::new, ".xxhash");
@@ -126,7 +130,9 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
 
     private Path writeOvf() throws IOException {
         var vmdk = convert(disk, "disk.vmdk", "vmdk");
-        assertThat(Tool.run(Duration.ofMinutes(5), List.of("gzip", "-1", vmdk.toString())).isSuccess())
+        assertThat(
+                        Tool.run(Duration.ofMinutes(5), List.of("gzip", "-1", vmdk.toString()))
+                                .isSuccess())
                 .isTrue();
         return Files.write(directory.resolve("vm.ovf"), descriptions("disk.vmdk.gz").ovf());
     }
@@ -147,7 +153,9 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
         var base = convert(outdatedDisk, "Virtual Hard Disks/c.vhdx", "vhdx");
         VhdxWriter.writeCheckpoint(base.resolveSibling("c_1.avhdx"), base, outdatedDisk, disk);
         Files.delete(outdatedDisk);
-        Files.write(hyperVMachinesDirectory().resolve("vm.vmcx"), descriptions("D:\\VMs\\c_1.avhdx").vmcx());
+        Files.write(
+                hyperVMachinesDirectory().resolve("vm.vmcx"),
+                descriptions("D:\\VMs\\c_1.avhdx").vmcx());
         return directory;
     }
 

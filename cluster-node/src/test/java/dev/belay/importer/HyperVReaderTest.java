@@ -3,8 +3,8 @@ package dev.belay.importer;
 import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.UUID;
 import static dev.belay.importer.SampleDescriptions.hyperV;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -39,7 +39,9 @@ class HyperVReaderTest {
                 .extracting(Disk::id)
                 .containsExactly("scsi0:2", "scsi0:10", "scsi1:0");
         assertThat(vm.disks().getFirst().location())
-                .isEqualTo(new ForeignVm.ImageFile("C:\\VMs\\system_1.avhdx", Optional.empty(), false));
+                .isEqualTo(
+                        new ForeignVm.ImageFile(
+                                "C:\\VMs\\system_1.avhdx", Optional.empty(), false));
     }
 
     @Test
@@ -88,7 +90,12 @@ class HyperVReaderTest {
     @Test
     void rejectsOverlappingKeyTables() {
         var file = minimalVmcx();
-        addObjects(file, 100, 2, VmcxWriter.KEY_TABLE_OFFSET, file.limit() - VmcxWriter.KEY_TABLE_OFFSET);
+        addObjects(
+                file,
+                100,
+                2,
+                VmcxWriter.KEY_TABLE_OFFSET,
+                file.limit() - VmcxWriter.KEY_TABLE_OFFSET);
 
         assertThat(importError(file.array())).contains("overlap");
     }
@@ -105,7 +112,11 @@ class HyperVReaderTest {
     void rejectsOutOfBoundsCountsAndOffsets() {
         assertThat(importError(minimalVmcx().putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, -1).array()))
                 .contains("out of bounds");
-        assertThat(importError(minimalVmcx().putLong(VmcxWriter.OBJECT_LIST_OFFSET + 13, Long.MAX_VALUE).array()))
+        assertThat(
+                        importError(
+                                minimalVmcx()
+                                        .putLong(VmcxWriter.OBJECT_LIST_OFFSET + 13, Long.MAX_VALUE)
+                                        .array()))
                 .contains("out of bounds");
     }
 
@@ -114,7 +125,8 @@ class HyperVReaderTest {
     }
 
     private static void addObjects(ByteBuffer file, int count, int type, int offset, int length) {
-        file.putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, 1 + count).position(VmcxWriter.OBJECT_LIST_OFFSET + 8 + 18);
+        file.putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, 1 + count)
+                .position(VmcxWriter.OBJECT_LIST_OFFSET + 8 + 18);
         for (int i = 0; i < count; i++) {
             VmcxWriter.addObject(file, type, offset, length);
         }

@@ -2,8 +2,8 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.LIBVIRT;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
@@ -42,19 +42,24 @@ class LibvirtDomainReaderTest {
                 .containsExactly(
                         tuple(
                                 "vda",
-                                new ForeignVm.ImageFile("/vms/ledger.img", Optional.of("qcow2"), false),
+                                new ForeignVm.ImageFile(
+                                        "/vms/ledger.img", Optional.of("qcow2"), false),
                                 "virtio"),
                         tuple(
                                 "sda",
                                 new ForeignVm.ImageFile("/dev/vg/data", Optional.of("raw"), false),
                                 "virtio-scsi"),
-                        tuple("hda", new ForeignVm.ImageFile("logs", Optional.of("raw"), false), "IDE"),
+                        tuple(
+                                "hda",
+                                new ForeignVm.ImageFile("logs", Optional.of("raw"), false),
+                                "IDE"),
                         tuple("sdb", new ForeignVm.ExternalDisk("rbd:vms/cache"), "SATA"));
     }
 
     @Test
     void treatsEncryptedDiskAsExternal() {
-        var encryptedVm = parseSingleVm(LIBVIRT.replace("<shareable/>", "<encryption format='luks'/>"));
+        var encryptedVm =
+                parseSingleVm(LIBVIRT.replace("<shareable/>", "<encryption format='luks'/>"));
 
         assertThat(encryptedVm.disks().get(1).location())
                 .isEqualTo(new ForeignVm.ExternalDisk("/dev/vg/data"));

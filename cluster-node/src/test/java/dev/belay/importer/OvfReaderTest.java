@@ -12,9 +12,9 @@ import static org.assertj.core.api.Assertions.tuple;
 import dev.belay.importer.ForeignVm.BlankDisk;
 import dev.belay.importer.ForeignVm.Disk;
 import dev.belay.importer.ForeignVm.Nic;
-import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.NicModel;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -100,13 +100,15 @@ class OvfReaderTest {
 
     @Test
     void rejectsUndeclaredAndDeltaDisks() {
-        assertThat(importError(OVF.replace("fileRef=\"f2\"", "fileRef=\"f9\""))).contains("file 'f9'");
+        assertThat(importError(OVF.replace("fileRef=\"f2\"", "fileRef=\"f9\"")))
+                .contains("file 'f9'");
         assertThat(importError(OVF.replace("/disk/app", "/disk/lost"))).contains("disk 'lost'");
         assertThat(importError(OVF.replace("capacity=\"4096\"", "parentRef=\"db\"")))
                 .contains("changes");
     }
 
-    private static ForeignVm parseVmWithTwoDisks(String secondDiskAttributes, String systemElements, String items) {
+    private static ForeignVm parseVmWithTwoDisks(
+            String secondDiskAttributes, String systemElements, String items) {
         return SampleDescriptions.parseSingleVm(
                 """
                 <Envelope>

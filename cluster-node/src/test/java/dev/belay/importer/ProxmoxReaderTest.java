@@ -3,8 +3,8 @@ package dev.belay.importer;
 import static dev.belay.importer.SampleDescriptions.GIB;
 import static dev.belay.importer.SampleDescriptions.PROXMOX;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
@@ -12,8 +12,8 @@ import static org.assertj.core.api.Assertions.tuple;
 import dev.belay.importer.ForeignVm.Disk;
 import dev.belay.importer.ForeignVm.Nic;
 import dev.belay.importer.ForeignVm.ProxmoxVolume;
-import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.NicModel;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -84,7 +84,8 @@ class ProxmoxReaderTest {
     void rejectsOutOfRangeNumbers() {
         assertThat(importError(PROXMOX.replace("tag=30", "tag=4095"))).contains("VLAN ID", "4095");
         assertThat(importError(PROXMOX.replace("2T", "99999999999T"))).contains("disk size");
-        assertThat(importError(PROXMOX.replace("cores: 3", "cores: 9999999999"))).contains("CPU count");
+        assertThat(importError(PROXMOX.replace("cores: 3", "cores: 9999999999")))
+                .contains("CPU count");
     }
 
     @Test
@@ -97,7 +98,8 @@ class ProxmoxReaderTest {
         assertThat(
                         String.join(
                                 " ",
-                                parseSingleVm("#Mail\nunused0: a:b\nnet0: virtio,bridge=vmbr0,firewall=1\n")
+                                parseSingleVm(
+                                                "#Mail\nunused0: a:b\nnet0: virtio,bridge=vmbr0,firewall=1\n")
                                         .warnings()))
                 .contains("Unused", "Notes", "firewall rules of nic1");
     }

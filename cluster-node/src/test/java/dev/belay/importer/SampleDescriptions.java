@@ -16,7 +16,8 @@ final class SampleDescriptions {
     static final long GIB = 1L << 30;
     static final String UUID = "0a1b2c3d-4e5f-6071-8293-a4b5c6d7e8f9";
     static final TestVmDescriptions MINIMAL_VM =
-            new TestVmDescriptions("Web & \"Mail\"", 768, "52:54:00:aa:bb:cc", "lan", "web.vmdk", GIB);
+            new TestVmDescriptions(
+                    "Web & \"Mail\"", 768, "52:54:00:aa:bb:cc", "lan", "web.vmdk", GIB);
 
     static final String VMX =
             """
@@ -259,7 +260,8 @@ final class SampleDescriptions {
         return settings;
     }
 
-    private static void addDrive(Map<String, Object> settings, String keyPrefix, String type, String path) {
+    private static void addDrive(
+            Map<String, Object> settings, String keyPrefix, String type, String path) {
         settings.put(keyPrefix + "type", type);
         settings.put(keyPrefix + "pathname", path);
     }
@@ -281,7 +283,10 @@ final class SampleDescriptions {
         vm.putAll(overrides);
         return TestVmDescriptions.ovaXml(
                 List.of(
-                        xvaObject("VM", "Ref:0", Map.of("is_a_snapshot", true, "is_a_template", true)),
+                        xvaObject(
+                                "VM",
+                                "Ref:0",
+                                Map.of("is_a_snapshot", true, "is_a_template", true)),
                         xvaObject("VM", "Ref:1", vm),
                         xvaObject(
                                 "VM_guest_metrics",
@@ -293,7 +298,8 @@ final class SampleDescriptions {
                         vbd("Ref:13", "Disk", 4, true, "Ref:23"),
                         vbd("Ref:14", "Disk", 5, false, "../Ref:24"),
                         xvaObject("VDI", "Ref:20", Map.of("virtual_size", GIB)),
-                        xvaObject("VDI", "Ref:21", Map.of("virtual_size", 2 * GIB, "sharable", true)),
+                        xvaObject(
+                                "VDI", "Ref:21", Map.of("virtual_size", 2 * GIB, "sharable", true)),
                         xvaObject("VDI", "Ref:22", Map.of("name_label", "guest-tools.iso")),
                         xvaObject("VDI", "Ref:23", Map.of("virtual_size", 3 * GIB)),
                         xvaObject("VDI", "../Ref:24", Map.of("virtual_size", GIB)),
@@ -307,7 +313,8 @@ final class SampleDescriptions {
                                         "6a:00:00:00:00:01",
                                         "network",
                                         "Ref:32")),
-                        xvaObject("VIF", "Ref:31", Map.of("device", 1, "network", "OpaqueRef:NULL")),
+                        xvaObject(
+                                "VIF", "Ref:31", Map.of("device", 1, "network", "OpaqueRef:NULL")),
                         xvaObject("network", "Ref:32", Map.of("name_label", "Pool network 0"))));
     }
 

@@ -11,9 +11,10 @@ import java.util.TreeMap;
 /**
  * Generates the configuration of a Linux VM in the formats of other hypervisors. The VM has one
  * CPU, one disk and one NIC.
+ *
  * @param mac a MAC address such as {@code 52:54:00:12:34:56}
  * @param diskFile the disk's path, which is copied verbatim; its extension determines the declared
- * disk format
+ *     disk format
  */
 public record TestVmDescriptions(
         String name,
@@ -239,7 +240,10 @@ public record TestVmDescriptions(
                                 "VBD",
                                 "Ref:6",
                                 Map.of("VDI", XVA_DISK, "userdevice", 0, "type", "Disk")),
-                        xvaObject("VIF", "Ref:2", Map.of("device", 0, "MAC", mac, "network", "Ref:3")),
+                        xvaObject(
+                                "VIF",
+                                "Ref:2",
+                                Map.of("device", 0, "MAC", mac, "network", "Ref:3")),
                         xvaObject("network", "Ref:3", Map.of("name_label", network)),
                         xvaObject("VDI", XVA_DISK, Map.of("virtual_size", diskBytes))));
     }
@@ -279,7 +283,8 @@ public record TestVmDescriptions(
         settings.forEach((path, value) -> {
             var parts = path.split("/", 2);
             if (parts.length == 1) {
-                content.append("<%1$s>%2$s</%1$s>\r\n".formatted(path, escapeXml(value.toString())));
+                content.append(
+                        "<%1$s>%2$s</%1$s>\r\n".formatted(path, escapeXml(value.toString())));
             } else {
                 children.computeIfAbsent(parts[0], _ -> new TreeMap<>()).put(parts[1], value);
             }
@@ -293,7 +298,8 @@ public record TestVmDescriptions(
     }
 
     static byte[] ovaXml(List<Map<String, Object>> objects) {
-        return toXmlRpc(Map.of("version", Map.of("export_vsn", 2), "objects", objects)).getBytes(UTF_8);
+        return toXmlRpc(Map.of("version", Map.of("export_vsn", 2), "objects", objects))
+                .getBytes(UTF_8);
     }
 
     private static String toXmlRpc(Object value) {

@@ -4,8 +4,8 @@ import static dev.belay.importer.SampleDescriptions.LIBVIRT;
 import static dev.belay.importer.SampleDescriptions.OVF;
 import static dev.belay.importer.SampleDescriptions.PROXMOX;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,9 +27,13 @@ class UnknownValuesTest {
         assertThat(importError(OVF.replace("\"efi\"", "\"pc\""))).contains("firmware: 'pc'");
         assertThat(importError(OVF.replace("<Name>", "<BiosType>9</BiosType><Name>")))
                 .contains("BiosType: '9'");
-        assertThat(importError(PROXMOX.replace("ovmf", "OVMF"))).contains("'OVMF'", "seabios, ovmf");
+        assertThat(importError(PROXMOX.replace("ovmf", "OVMF")))
+                .contains("'OVMF'", "seabios, ovmf");
         assertThat(importError(LIBVIRT.replace("'efi'", "'uefi'"))).contains("firmware: 'uefi'");
-        assertThat(importError(SampleDescriptions.xva(Map.of("HVM_boot_params", Map.of("firmware", "efi")))))
+        assertThat(
+                        importError(
+                                SampleDescriptions.xva(
+                                        Map.of("HVM_boot_params", Map.of("firmware", "efi")))))
                 .contains("firmware: 'efi'");
     }
 
@@ -45,8 +49,10 @@ class UnknownValuesTest {
     void reportsUnknownBootDevice() {
         assertThat(warnings(parseSingleVm(VMX.replace("\"nvme0:0\"", "\"nvme0\""))))
                 .contains("device 'nvme0'");
-        assertThat(warnings(parseSingleVm(PROXMOX.replace(";sata1", ";sata2")))).contains("device 'sata2'");
-        assertThat(importError(LIBVIRT.replace("order='2'", "order='b'"))).contains("boot order: 'b'");
+        assertThat(warnings(parseSingleVm(PROXMOX.replace(";sata1", ";sata2"))))
+                .contains("device 'sata2'");
+        assertThat(importError(LIBVIRT.replace("order='2'", "order='b'")))
+                .contains("boot order: 'b'");
     }
 
     @Test

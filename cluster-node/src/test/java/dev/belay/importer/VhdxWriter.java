@@ -44,6 +44,7 @@ public final class VhdxWriter {
     /**
      * Writes the difference between two raw disks. Both must have the same size, a multiple of 1
      * MiB below 4 GiB.
+     *
      * @param parent the VHDX that has the content of {@code before}
      */
     public static void writeCheckpoint(Path target, Path parent, Path before, Path after)
@@ -72,9 +73,15 @@ public final class VhdxWriter {
             for (int block = 0; block < Files.size(after) / MIB; block++) {
                 header.putLong(
                         2 * MIB + 8 * block,
-                        writeBlock(out, block, oldData.readNBytes(MIB), newData.readNBytes(MIB), bitmap));
+                        writeBlock(
+                                out,
+                                block,
+                                oldData.readNBytes(MIB),
+                                newData.readNBytes(MIB),
+                                bitmap));
             }
-            header.putLong(2 * MIB + 8 * BLOCKS_PER_GROUP, 3 * MIB | 6).put(3 * MIB, bitmap.toByteArray());
+            header.putLong(2 * MIB + 8 * BLOCKS_PER_GROUP, 3 * MIB | 6)
+                    .put(3 * MIB, bitmap.toByteArray());
             out.seek(0);
             out.write(header.array());
         }
@@ -92,7 +99,13 @@ public final class VhdxWriter {
         }
         boolean isFullyPresent = true;
         for (int offset = 0; offset < MIB; offset += SECTOR_BYTES) {
-            if (Arrays.equals(oldData, offset, offset + SECTOR_BYTES, newData, offset, offset + SECTOR_BYTES)) {
+            if (Arrays.equals(
+                    oldData,
+                    offset,
+                    offset + SECTOR_BYTES,
+                    newData,
+                    offset,
+                    offset + SECTOR_BYTES)) {
                 // Fill unchanged sectors with garbage. They are not set in the bitmap, so a reader
                 // must ignore them.
                 Arrays.fill(newData, offset, offset + SECTOR_BYTES, (byte) 0x55);
@@ -114,14 +127,16 @@ public final class VhdxWriter {
                         "2fa54224-cd1b-4876-b211-5dbed83bf4b8",
                         "8141bf1d-a96f-4709-ba47-f233a8faab5f",
                         "a8d35f2d-b30b-454d-abf7-d3d84834ab0c");
-        header.put(MIB, "metadata".getBytes(StandardCharsets.US_ASCII)).putShort(MIB + 10, (short) 4);
+        header.put(MIB, "metadata".getBytes(StandardCharsets.US_ASCII))
+                .putShort(MIB + 10, (short) 4);
         int firstItemOffset = 64 << 10;
         for (int i = 0; i < itemGuids.size(); i++) {
             putGuid(header, MIB + 32 + 32 * i, itemGuids.get(i));
             header.putInt(MIB + 48 + 32 * i, firstItemOffset + 8 * i).putInt(MIB + 52 + 32 * i, 8);
         }
         header.putInt(MIB + firstItemOffset, MIB).putInt(MIB + firstItemOffset + 4, 2);
-        header.putLong(MIB + firstItemOffset + 8, size).putInt(MIB + firstItemOffset + 16, SECTOR_BYTES);
+        header.putLong(MIB + firstItemOffset + 8, size)
+                .putInt(MIB + firstItemOffset + 16, SECTOR_BYTES);
         int locatorOffset = MIB + firstItemOffset + 24;
         header.putShort(locatorOffset + 18, (short) 2);
         var keysAndValues =
@@ -139,7 +154,8 @@ public final class VhdxWriter {
         }
     }
 
-    private static void putSignatureAndChecksum(ByteBuffer header, int offset, int length, String signature) {
+    private static void putSignatureAndChecksum(
+            ByteBuffer header, int offset, int length, String signature) {
         header.put(offset, signature.getBytes(StandardCharsets.US_ASCII));
         var crc = new CRC32C();
         crc.update(header.array(), offset, length);

@@ -12,8 +12,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.importer.ForeignVm.BlankDisk;
 import dev.belay.importer.ForeignVm.Disk;
-import dev.belay.input.NicAddresses;
 import dev.belay.input.Amounts;
+import dev.belay.input.NicAddresses;
 import dev.belay.input.PlainText;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.NicSpec;
@@ -114,7 +114,8 @@ class VmDescriptionFuzzTest {
                 .doesNotHaveDuplicates()
                 .allMatch(id -> id.matches("[\\w.:-]+"));
         assertThat(mapping.sourceDisks())
-                .noneMatch(disk -> disk.location() instanceof BlankDisk && disk.sizeBytes().isEmpty());
+                .noneMatch(
+                        disk -> disk.location() instanceof BlankDisk && disk.sizeBytes().isEmpty());
         assertThat(spec.nics().stream().map(NicSpec::mac))
                 .doesNotHaveDuplicates()
                 .hasSizeLessThanOrEqualTo(SpecReader.MAX_NICS)
@@ -154,7 +155,13 @@ class VmDescriptionFuzzTest {
             case 0 -> content = Arrays.copyOf(content, position);
             case 1 -> Arrays.fill(content, position, end, (byte) 0);
             case 2 -> Arrays.fill(content, position, end, (byte) -1);
-            case 3 -> System.arraycopy(original, random.nextInt(position + 1), content, position, end - position);
+            case 3 ->
+                    System.arraycopy(
+                            original,
+                            random.nextInt(position + 1),
+                            content,
+                            position,
+                            end - position);
             default -> content[position] = (byte) random.nextInt(256);
         }
         return content;
@@ -165,19 +172,24 @@ class VmDescriptionFuzzTest {
         var charset = content[0] == (byte) 0xff ? UTF_16LE : UTF_8;
         var text = new StringBuilder(new String(content, charset));
         var tokenMatcher = TOKEN.matcher(text.toString());
-        var otherToken = tokenMatcher.find(random.nextInt(text.length())) ? tokenMatcher.group() : "";
+        var otherToken =
+                tokenMatcher.find(random.nextInt(text.length())) ? tokenMatcher.group() : "";
         if (tokenMatcher.find(random.nextInt(text.length()))) {
             int lineStart = text.lastIndexOf("\n", tokenMatcher.start()) + 1;
-            int lineEnd = Math.max(text.indexOf("\n", tokenMatcher.start()) + 1, tokenMatcher.end());
+            int lineEnd =
+                    Math.max(text.indexOf("\n", tokenMatcher.start()) + 1, tokenMatcher.end());
             switch (random.nextInt(6)) {
                 case 0 -> text.delete(lineStart, lineEnd);
                 case 1 ->
                         text.insert(
-                                lineStart, text.substring(lineStart, lineEnd).repeat(1 + random.nextInt(20)));
+                                lineStart,
+                                text.substring(lineStart, lineEnd).repeat(1 + random.nextInt(20)));
                 case 2 -> text.replace(tokenMatcher.start(), tokenMatcher.end(), otherToken);
                 default ->
                         text.replace(
-                                tokenMatcher.start(), tokenMatcher.end(), REPLACEMENT_TOKENS.get(random.nextInt(REPLACEMENT_TOKENS.size())));
+                                tokenMatcher.start(),
+                                tokenMatcher.end(),
+                                REPLACEMENT_TOKENS.get(random.nextInt(REPLACEMENT_TOKENS.size())));
             }
         }
         return text.toString().getBytes(charset);

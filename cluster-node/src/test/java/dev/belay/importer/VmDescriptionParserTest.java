@@ -3,8 +3,8 @@ package dev.belay.importer;
 import static dev.belay.importer.SampleDescriptions.LIBVIRT;
 import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -45,15 +45,22 @@ class VmDescriptionParserTest {
 
     @Test
     void detectsGuestOsInEveryFormatExceptHyperV() {
-        assertThat(List.of(MINIMAL_VM.ovf(), MINIMAL_VM.vmx(), MINIMAL_VM.proxmox(), MINIMAL_VM.libvirt(), MINIMAL_VM.xva()))
-                .allSatisfy(
-                        content -> assertThat(parseSingleVm(content).guestOs()).contains(GuestOs.LINUX));
+        assertThat(
+                        List.of(
+                                MINIMAL_VM.ovf(),
+                                MINIMAL_VM.vmx(),
+                                MINIMAL_VM.proxmox(),
+                                MINIMAL_VM.libvirt(),
+                                MINIMAL_VM.xva()))
+                .allSatisfy(content ->
+                        assertThat(parseSingleVm(content).guestOs()).contains(GuestOs.LINUX));
         assertThat(parseSingleVm(MINIMAL_VM.vmcx()).guestOs()).isEmpty();
     }
 
     @Test
     void doesNotMistakeOtherGuestOsForWindowsOrLinux() {
-        assertThat(GuestOsDetector.fromLabels("darwin20-64", "Oracle Solaris 11", "freebsd13-64")).isEmpty();
+        assertThat(GuestOsDetector.fromLabels("darwin20-64", "Oracle Solaris 11", "freebsd13-64"))
+                .isEmpty();
     }
 
     @Test
@@ -97,7 +104,8 @@ class VmDescriptionParserTest {
                         MINIMAL_VM.hyperVXml(),
                         MINIMAL_VM.libvirt(),
                         MINIMAL_VM.xva())) {
-            assertThat(importError(Arrays.copyOf(content, content.length - 20))).contains("truncated");
+            assertThat(importError(Arrays.copyOf(content, content.length - 20)))
+                    .contains("truncated");
         }
     }
 

@@ -1,27 +1,27 @@
 package dev.belay.importer;
 
+import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.OVF;
 import static dev.belay.importer.SampleDescriptions.PROXMOX;
-import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.UUID;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.importer.ForeignVm.Disk;
 import dev.belay.input.NicAddresses;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -93,7 +93,12 @@ class VmMappingTest {
 
     @Test
     void summaryListsHardwareChanges() {
-        assertThat(VmMapping.of(parseSingleVm(MINIMAL_VM.ovf()), optionsWithNetworks("lan=br0:20"), BRIDGES).summary())
+        assertThat(
+                        VmMapping.of(
+                                        parseSingleVm(MINIMAL_VM.ovf()),
+                                        optionsWithNetworks("lan=br0:20"),
+                                        BRIDGES)
+                                .summary())
                 .containsExactly(
                         "web-mail: Linux, BIOS, 1 CPU, 768 MiB",
                         "  disk1  1 GiB, was LSI SAS, now SATA",
@@ -156,8 +161,10 @@ class VmMappingTest {
     @Test
     void normalizesVmNames() {
         assertThat(map(VMX, "br0").spec().name().value()).isEqualTo("the-buro-server");
-        assertThat(map(LINUX_CONFIG + "name: 2019_DC").spec().name().value()).isEqualTo("vm-2019-dc");
-        assertThat(map(LINUX_CONFIG + "name: " + "abc ".repeat(20)).spec().name().value()).hasSize(39);
+        assertThat(map(LINUX_CONFIG + "name: 2019_DC").spec().name().value())
+                .isEqualTo("vm-2019-dc");
+        assertThat(map(LINUX_CONFIG + "name: " + "abc ".repeat(20)).spec().name().value())
+                .hasSize(39);
     }
 
     @Test
@@ -168,7 +175,12 @@ class VmMappingTest {
 
         assertThat(spec.name().value()).isEqualTo("new");
         assertThat(spec.guestOs()).isEqualTo(GuestOs.WINDOWS);
-        assertThat(importError(() -> VmMapping.of(parseSingleVm(LINUX_CONFIG), optionsWithName("?"), BRIDGES)))
+        assertThat(
+                        importError(() ->
+                                VmMapping.of(
+                                        parseSingleVm(LINUX_CONFIG),
+                                        optionsWithName("?"),
+                                        BRIDGES)))
                 .contains("--name '?'");
     }
 
@@ -201,12 +213,14 @@ class VmMappingTest {
     @Test
     void omitsVlanWarningWhenFlagSpecifiesVlan() {
         assertThat(map(VMX, "br0").warnings()).anyMatch(warning -> warning.contains("BRIDGE:VLAN"));
-        assertThat(map(VMX, "br0:4").warnings()).noneMatch(warning -> warning.contains("BRIDGE:VLAN"));
+        assertThat(map(VMX, "br0:4").warnings())
+                .noneMatch(warning -> warning.contains("BRIDGE:VLAN"));
     }
 
     @Test
     void warnsAboutMissingBridge() {
-        assertThat(map(VMX, "br9").warnings()).anyMatch(warning -> warning.contains("no bridge 'br9'"));
+        assertThat(map(VMX, "br9").warnings())
+                .anyMatch(warning -> warning.contains("no bridge 'br9'"));
     }
 
     @Test
@@ -215,7 +229,8 @@ class VmMappingTest {
             assertThat(importError(() -> map(VMX, flag))).contains("[SOURCE=]BRIDGE[:VLAN]");
         }
         assertThat(importError(() -> map(VMX, "br0", "br1"))).contains("twice");
-        assertThat(importError(() -> map(VMX, "Ofice=br0"))).contains("'Ofice'", "'Office LAN', 'nat'");
+        assertThat(importError(() -> map(VMX, "Ofice=br0")))
+                .contains("'Ofice'", "'Office LAN', 'nat'");
     }
 
     @Test
@@ -249,6 +264,7 @@ class VmMappingTest {
     void rejectsDuplicateVmNames() {
         var vms = List.of(parseSingleVm(LINUX_CONFIG), parseSingleVm(LINUX_CONFIG + "name: WEB"));
 
-        assertThat(importError(() -> VmMapping.ofAll(vms, optionsWithNetworks(), BRIDGES))).contains("named 'web'");
+        assertThat(importError(() -> VmMapping.ofAll(vms, optionsWithNetworks(), BRIDGES)))
+                .contains("named 'web'");
     }
 }

@@ -29,7 +29,11 @@ final class VmcxWriter {
         var writer = new VmcxWriter();
         var file = writer.file;
         file.putInt(0x01282014).putInt(0).putShort((short) 1).putInt(0x400);
-        file.position(KEY_TABLE_OFFSET).putShort((short) 2).putShort((short) 1).putShort((short) 1).putInt(0);
+        file.position(KEY_TABLE_OFFSET)
+                .putShort((short) 2)
+                .putShort((short) 1)
+                .putShort((short) 1)
+                .putInt(0);
         settings.forEach((path, value) -> writer.add("configuration/" + path, value));
         int end = file.position();
         file.position(OBJECT_LIST_OFFSET).putInt(0x01110001).putInt(1);

@@ -2,8 +2,8 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.UUID;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,9 +11,9 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.importer.ForeignVm.Disk;
 import dev.belay.importer.ForeignVm.Nic;
-import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.NicModel;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 

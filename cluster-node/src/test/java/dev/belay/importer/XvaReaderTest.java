@@ -2,16 +2,16 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.GIB;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static dev.belay.importer.SampleDescriptions.xva;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import dev.belay.importer.ForeignVm.XvaChunks;
 import dev.belay.importer.ForeignVm.Disk;
 import dev.belay.importer.ForeignVm.Nic;
+import dev.belay.importer.ForeignVm.XvaChunks;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import java.util.List;
@@ -75,8 +75,10 @@ class XvaReaderTest {
 
     @Test
     void rejectsParavirtualizedGuest() {
-        assertThat(importError(xva(Map.of("HVM_boot_policy", "")))).contains("paravirtualized", "HVM");
-        assertThat(importError(xva(Map.of("domain_type", "pv_in_pvh")))).contains("paravirtualized");
+        assertThat(importError(xva(Map.of("HVM_boot_policy", ""))))
+                .contains("paravirtualized", "HVM");
+        assertThat(importError(xva(Map.of("domain_type", "pv_in_pvh"))))
+                .contains("paravirtualized");
     }
 
     @Test

@@ -75,7 +75,9 @@ class InstalledVersionsTest {
         } finally {
             qemuProcess.destroyForcibly().onExit().join();
         }
-        assertThat(versions.deleteUnused(2, "old"::equals)).as("QEMU is in use on another server").isEmpty();
+        assertThat(versions.deleteUnused(2, "old"::equals))
+                .as("QEMU is in use on another server")
+                .isEmpty();
         assertThat(runCleanup(2)).containsExactly("qemu-old");
     }
 

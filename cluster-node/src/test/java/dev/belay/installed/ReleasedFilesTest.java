@@ -2,17 +2,17 @@ package dev.belay.installed;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.VmSpec;
 import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.runtime.Manifest;
@@ -90,7 +90,8 @@ class ReleasedFilesTest {
             jar.write("belay { lease.duration = 3s, uplinks {} }".getBytes(StandardCharsets.UTF_8));
         }
 
-        assertThat(UnsupportedSettings.find(configuration, directory)).containsExactly("belay.alerts.command");
+        assertThat(UnsupportedSettings.find(configuration, directory))
+                .containsExactly("belay.alerts.command");
     }
 
     /** The last release would ignore a new record component, and fail on a new enum constant. */
@@ -99,7 +100,8 @@ class ReleasedFilesTest {
     void vmStateFilesHaveSameMembersAsInLastRelease(Class<?> type, String releasedName)
             throws Exception {
         try (var releaseLoader = lastReleaseClassLoader()) {
-            assertThat(memberNames(type)).isEqualTo(memberNames(releaseLoader.loadClass(releasedName)));
+            assertThat(memberNames(type))
+                    .isEqualTo(memberNames(releaseLoader.loadClass(releasedName)));
         }
     }
 
@@ -137,8 +139,7 @@ class ReleasedFilesTest {
         var manifest = Manifest.starting(runRight, spec, List.of("bly0.0"), List.of()).toRunning();
 
         try (var releaseLoader = lastReleaseClassLoader()) {
-            var mapper =
-                    releaseLoader.loadClass(RELEASED_JSON).getField("MAPPER").get(null);
+            var mapper = releaseLoader.loadClass(RELEASED_JSON).getField("MAPPER").get(null);
             var parsedManifest =
                     mapper.getClass()
                             .getMethod("readValue", String.class, Class.class)

@@ -46,7 +46,8 @@ class DataDirectoryTest {
         DataDirectory.recordRequiredVersion(dir, "alpha", 3, "0.3.0");
         DataDirectory.recordRequiredVersion(dir, "alpha", 2, "0.3.0");
 
-        assertThat(RequiredClusterVersion.read(dir)).isEqualTo(new RequiredClusterVersion(3, "0.3.0"));
+        assertThat(RequiredClusterVersion.read(dir))
+                .isEqualTo(new RequiredClusterVersion(3, "0.3.0"));
     }
 
     @Test
@@ -54,7 +55,8 @@ class DataDirectoryTest {
         DataDirectory.recordRequiredVersion(dir, "alpha", 2, "0.2.0");
         DataDirectory.recordRequiredVersion(dir, "alpha", 2, "0.3.0");
 
-        assertThat(RequiredClusterVersion.read(dir)).isEqualTo(new RequiredClusterVersion(2, "0.2.0"));
+        assertThat(RequiredClusterVersion.read(dir))
+                .isEqualTo(new RequiredClusterVersion(2, "0.2.0"));
     }
 
     @Test

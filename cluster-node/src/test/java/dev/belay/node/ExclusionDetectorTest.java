@@ -20,7 +20,8 @@ class ExclusionDetectorTest {
     private final ExclusionDetector detector = new ExclusionDetector();
 
     private boolean isExcluded(int memberCount, boolean hasQuorum, Duration now) {
-        return detector.isExcluded(Collections.nCopies(memberCount, HEALTHY_VOTER), 3, hasQuorum, now);
+        return detector.isExcluded(
+                Collections.nCopies(memberCount, HEALTHY_VOTER), 3, hasQuorum, now);
     }
 
     @Test
@@ -53,14 +54,22 @@ class ExclusionDetectorTest {
      */
     @Test
     void doesNotCountUnreachableVoterWhenAnotherIgnoresGossip() {
-        var members = List.of(HEALTHY_VOTER, new VotingMember(true, false), new VotingMember(false, false));
+        var members =
+                List.of(
+                        HEALTHY_VOTER,
+                        new VotingMember(true, false),
+                        new VotingMember(false, false));
         assertThat(detector.isExcluded(members, 3, true, Duration.ZERO)).isFalse();
         assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
     }
 
     @Test
     void countsUnreachableVoterThatHasSeenGossip() {
-        var members = List.of(HEALTHY_VOTER, new VotingMember(true, false), new VotingMember(false, true));
+        var members =
+                List.of(
+                        HEALTHY_VOTER,
+                        new VotingMember(true, false),
+                        new VotingMember(false, true));
         assertThat(detector.isExcluded(members, 3, true, Duration.ZERO)).isFalse();
         assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
     }

@@ -24,7 +24,9 @@ class LoggingTest {
         var unblocked = new CountDownLatch(1);
         var log = new ByteArrayOutputStream();
         var originalOut = System.out;
-        System.setOut(new PrintStream(new BlockingOutputStream(unblocked, log), true, StandardCharsets.UTF_8));
+        System.setOut(
+                new PrintStream(
+                        new BlockingOutputStream(unblocked, log), true, StandardCharsets.UTF_8));
         try {
             assertTimeoutPreemptively(Duration.ofSeconds(30), LoggingTest::floodLog);
             assertThat(log.size()).isZero();

@@ -19,7 +19,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * when any thread runs out of memory.
  */
 class OutOfMemoryExitTest {
-    private static final Pattern LAUNCHER_JVM_FLAGS = Pattern.compile("(?s)\n(?:every|node)_java=\\((.*?)\\)");
+    private static final Pattern LAUNCHER_JVM_FLAGS =
+            Pattern.compile("(?s)\n(?:every|node)_java=\\((.*?)\\)");
     private static final int MIB = 1 << 20;
 
     @ParameterizedTest
@@ -44,7 +45,8 @@ class OutOfMemoryExitTest {
 
     private static List<String> nodeJvmFlags() throws IOException {
         var flags =
-                LAUNCHER_JVM_FLAGS.matcher(Files.readString(Path.of("../belay")))
+                LAUNCHER_JVM_FLAGS
+                        .matcher(Files.readString(Path.of("../belay")))
                         .results()
                         .flatMap(match -> Stream.of(match.group(1).trim().split("\\s+")))
                         .toList();

@@ -39,7 +39,9 @@ class SerializationTest {
                                 pekko.coordinated-shutdown.exit-jvm = off
                                 """)
                         .withFallback(NodeSettings.load(file).pekkoConfig());
-        var system = ActorSystem.create("bindings", BootstrapSetup.create(config).and(KryoSerializer.setup()));
+        var system =
+                ActorSystem.create(
+                        "bindings", BootstrapSetup.create(config).and(KryoSerializer.setup()));
         try {
             var serialization = SerializationExtension.get(system);
 

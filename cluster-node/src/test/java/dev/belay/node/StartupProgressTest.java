@@ -16,7 +16,11 @@ class StartupProgressTest {
 
     @Test
     void becomesReadyAfterReachingCommittedOffset() {
-        try (var progress = new StartupProgress(() -> true, () -> committedOffset, offset -> appliedOffset.get() >= offset)) {
+        try (var progress =
+                new StartupProgress(
+                        () -> true,
+                        () -> committedOffset,
+                        offset -> appliedOffset.get() >= offset)) {
             progress.start();
             assertThat(progress.notReadyReason().orElseThrow()).contains("catching up");
 

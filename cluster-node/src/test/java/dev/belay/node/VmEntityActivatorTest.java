@@ -31,11 +31,16 @@ class VmEntityActivatorTest {
         var spec = VmSpec.of(name, 256).withPriority(priority);
         return (Present)
                 VmEventHandler.apply(
-                        VmEventHandler.INITIAL_STATE, new VmEvent.VmCreated(Instant.now(), spec, DesiredState.RUNNING));
+                        VmEventHandler.INITIAL_STATE,
+                        new VmEvent.VmCreated(Instant.now(), spec, DesiredState.RUNNING));
     }
 
     private PeriodicTask activatorTask() {
-        var vms = List.of(createdVm(MEDIUM_PRIORITY_VM, 5), createdVm(LOW_PRIORITY_VM, 1), createdVm(HIGH_PRIORITY_VM, 9));
+        var vms =
+                List.of(
+                        createdVm(MEDIUM_PRIORITY_VM, 5),
+                        createdVm(LOW_PRIORITY_VM, 1),
+                        createdVm(HIGH_PRIORITY_VM, 9));
         var activator =
                 new VmEntityActivator(
                         () -> isLeader,
@@ -45,7 +50,8 @@ class VmEntityActivatorTest {
                             activations.add(vm);
                             activeEntities.add(vm);
                         });
-        return new PeriodicTask("vm-entity-activator", "activate VM entities", activator::activateEntities);
+        return new PeriodicTask(
+                "vm-entity-activator", "activate VM entities", activator::activateEntities);
     }
 
     @Test
@@ -54,7 +60,8 @@ class VmEntityActivatorTest {
         try (var task = activatorTask()) {
             task.start();
 
-            await().atMost(Duration.ofSeconds(60)).until(() -> activeEntities.contains(LOW_PRIORITY_VM));
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() -> activeEntities.contains(LOW_PRIORITY_VM));
             assertThat(activations).containsExactly(HIGH_PRIORITY_VM, LOW_PRIORITY_VM);
 
             // Simulate the loss of the node that hosted the entity.

@@ -24,7 +24,9 @@ class VmNameRegistryTest {
 
         assertThat(registry.contains(LOCALLY_KNOWN_VM)).isCompletedWithValue(true);
         assertThat(journalQueries).isEmpty();
-        assertThat(registry.contains(NEW_VM)).as("created on another node").isCompletedWithValue(true);
+        assertThat(registry.contains(NEW_VM))
+                .as("created on another node")
+                .isCompletedWithValue(true);
         assertThat(registry.contains(new VmName("typo"))).isCompletedWithValue(false);
     }
 }

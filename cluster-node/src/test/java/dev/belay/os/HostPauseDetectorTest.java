@@ -23,8 +23,13 @@ class HostPauseDetectorTest {
         // The hardware clock jumped backward.
         "-3600, 50, false",
     })
-    void detectsPauseWhenOnlyHardwareClockAdvances(long hardwareSeconds, long monotonicMillis, boolean wasPaused) {
-        var sample = new ClockSample(monotonicMillis * NANOS_PER_MILLI, 100 + hardwareSeconds, monotonicMillis * NANOS_PER_MILLI);
+    void detectsPauseWhenOnlyHardwareClockAdvances(
+            long hardwareSeconds, long monotonicMillis, boolean wasPaused) {
+        var sample =
+                new ClockSample(
+                        monotonicMillis * NANOS_PER_MILLI,
+                        100 + hardwareSeconds,
+                        monotonicMillis * NANOS_PER_MILLI);
         assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(sample) > 0).isEqualTo(wasPaused);
     }
 
@@ -32,8 +37,16 @@ class HostPauseDetectorTest {
     void delayBetweenClockReadsIsNotReportedAsPause() {
         var lateSample = new ClockSample(50 * NANOS_PER_MILLI, 103, 3050 * NANOS_PER_MILLI);
         assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(lateSample)).isNegative();
-        assertThat(lateSample.minPausedNanosUntil(new ClockSample(3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI))).isNegative();
+        assertThat(
+                        lateSample.minPausedNanosUntil(
+                                new ClockSample(
+                                        3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI)))
+                .isNegative();
         var earlySample = new ClockSample(50 * NANOS_PER_MILLI, 100, 3050 * NANOS_PER_MILLI);
-        assertThat(earlySample.minPausedNanosUntil(new ClockSample(3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI))).isNegative();
+        assertThat(
+                        earlySample.minPausedNanosUntil(
+                                new ClockSample(
+                                        3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI)))
+                .isNegative();
     }
 }

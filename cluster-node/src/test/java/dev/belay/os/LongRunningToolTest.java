@@ -37,7 +37,11 @@ class LongRunningToolTest {
     @Test
     void listenerReceivesProgressAndCanKillProgram(@TempDir Path directory) throws IOException {
         var pidFile = directory.resolve("pid");
-        var tool = shell("echo -n $$ >" + pidFile + "; printf '    (25.00/100%%)\\r'; exec sleep 1000");
+        var tool =
+                shell(
+                        "echo -n $$ >"
+                                + pidFile
+                                + "; printf '    (25.00/100%%)\\r'; exec sleep 1000");
         assertThatThrownBy(() ->
                         tool.run(status -> {
                             if (status.fraction() > 0) {

@@ -7,10 +7,10 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
+import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -32,7 +32,8 @@ public final class BareQemu implements AutoCloseable {
                 new ProcessBuilder(
                                 Stream.concat(
                                                 Stream.of(
-                                                        QemuLab.pathFromEnv("BELAY_QEMU").toString(),
+                                                        QemuLab.pathFromEnv("BELAY_QEMU")
+                                                                .toString(),
                                                         "-m",
                                                         "64",
                                                         "-nodefaults",
@@ -47,7 +48,10 @@ public final class BareQemu implements AutoCloseable {
                         .inheritIO()
                         .start();
         try {
-            client = Await.result(QmpClient.connect(socket, CONNECT_TIMEOUT, new NoOpListener(), QmpRecorder.NONE));
+            client =
+                    Await.result(
+                            QmpClient.connect(
+                                    socket, CONNECT_TIMEOUT, new NoOpListener(), QmpRecorder.NONE));
         } catch (RuntimeException e) {
             process.destroyForcibly();
             throw e;

@@ -1,8 +1,8 @@
 package dev.belay.qemu;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairQmp;
 
 /**
  * Injects I/O errors into a VM's disk by inserting a {@code blkdebug} block node in the QEMU
@@ -37,7 +37,8 @@ final class DiskFaultInjector {
         blkdebugOptions.putArray("inject-error").add(rule);
         storageQmp.run("blockdev-add", blkdebugOptions);
         var reopenArgs = QmpClient.arguments();
-        reopenArgs.putArray("options")
+        reopenArgs
+                .putArray("options")
                 .addObject()
                 .put("driver", "raw")
                 .put("node-name", "leg" + diskIndex)

@@ -4,13 +4,13 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.KvmCheck;
@@ -18,9 +18,9 @@ import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.network.VlanPort;
-import dev.belay.qemu.replication.Takeover;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.GuestCpu;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.ReplicaEvent;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -112,10 +112,17 @@ final class KvmScenarios {
         var spec = lab.spec().withVapic(Optional.of(false));
         switch (scenario) {
             case SERVER_CHECKS -> testServerChecks();
-            case MIRROR -> withGuest(spec.atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR, this::testMirror);
+            case MIRROR ->
+                    withGuest(
+                            spec.atLevel(ProtectionLevel.RESTART),
+                            PairPurpose.MIRROR,
+                            this::testMirror);
             // This scenario uses the virtual hardware of a VM from an earlier release.
             case MIGRATION ->
-                    withGuest(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIGRATION, this::testMigration);
+                    withGuest(
+                            lab.spec().atLevel(ProtectionLevel.RESTART),
+                            PairPurpose.MIGRATION,
+                            this::testMigration);
             case WATCHDOG -> withGuest(spec, PairPurpose.LOCKSTEP, () -> testWatchdog(1));
             case VHOST_AND_FAST_PATH -> {
                 var nic = spec.nics().getFirst();
@@ -165,7 +172,9 @@ final class KvmScenarios {
             System.out.printf(
                     "measured: %d replies, longest wait %d ms%n",
                     memoryClient.replyCount() + diskClient.replyCount(),
-                    Math.max(memoryClient.getAndResetMaxLatencyMillis(), diskClient.getAndResetMaxLatencyMillis()));
+                    Math.max(
+                            memoryClient.getAndResetMaxLatencyMillis(),
+                            diskClient.getAndResetMaxLatencyMillis()));
         }
     }
 
@@ -339,9 +348,11 @@ final class KvmScenarios {
      */
     private void testTakeoverAndFailback() throws Exception {
         establishLockstep(lab.a, 1, lab.b, 2);
-        try (var idleConnection = IdleEchoConnection.connect(lab.guestAddress(), 7, (int) TIMEOUT.toMillis())) {
+        try (var idleConnection =
+                IdleEchoConnection.connect(lab.guestAddress(), 7, (int) TIMEOUT.toMillis())) {
             idleConnection.verifyEcho();
-            awaitResult(lab.a.hypervisor().pairs().forceCheckpoint(lab.runRight(1), lab.runRight(2)));
+            awaitResult(
+                    lab.a.hypervisor().pairs().forceCheckpoint(lab.runRight(1), lab.runRight(2)));
             failOver(lab.a, 1, lab.b, 2);
             long deadlineNanos =
                     System.nanoTime()
@@ -360,18 +371,24 @@ final class KvmScenarios {
     private void establishLockstep(QemuLab from, int primaryEpoch, QemuLab to, int secondaryEpoch)
             throws InterruptedException {
         lab.establishPair(from, primaryEpoch, to, secondaryEpoch);
-        await().atMost(TIMEOUT).until(() -> from.hypervisor().checkpointCount(lab.runRight(primaryEpoch)) >= 3);
+        await().atMost(TIMEOUT)
+                .until(() -> from.hypervisor().checkpointCount(lab.runRight(primaryEpoch)) >= 3);
         awaitReplies();
     }
 
-    private void failOver(QemuLab from, int failedEpoch, QemuLab to, int survivorEpoch) throws Exception {
+    private void failOver(QemuLab from, int failedEpoch, QemuLab to, int survivorEpoch)
+            throws Exception {
         lab.qemu(from, failedEpoch).destroyForcibly();
         RealPairTest.awaitEvent(to, ReplicaEvent.PeerLost.class);
         continueAlone(to, survivorEpoch, failedEpoch);
     }
 
-    private void continueAlone(QemuLab server, int survivorEpoch, int failedEpoch) throws Exception {
-        awaitResult(server.hypervisor().pairs().goSolo(lab.runRight(survivorEpoch), lab.runRight(failedEpoch)));
+    private void continueAlone(QemuLab server, int survivorEpoch, int failedEpoch)
+            throws Exception {
+        awaitResult(
+                server.hypervisor()
+                        .pairs()
+                        .goSolo(lab.runRight(survivorEpoch), lab.runRight(failedEpoch)));
         assertConfinedKvm(server, survivorEpoch);
         awaitReplies();
     }

@@ -31,7 +31,9 @@ class KvmTest {
     static void start(@TempDir Path dir) throws IOException {
         var kvmProblem = LocalKvm.findFailure();
         System.out.println(
-                kvmProblem.map("Using an emulated host: "::concat).orElse("Using this machine's KVM"));
+                kvmProblem
+                        .map("Using an emulated host: "::concat)
+                        .orElse("Using this machine's KVM"));
         var builder =
                 new ProcessBuilder(
                         "../src/test/resources/java-with-kvm.sh",
@@ -41,7 +43,8 @@ class KvmTest {
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
         scenarioProcess = builder.redirectErrorStream(true).start();
         // Kill the host if it hangs, because JUnit's timeout cannot interrupt a read from a pipe.
-        CompletableFuture.delayedExecutor(90, TimeUnit.MINUTES).execute(scenarioProcess::destroyForcibly);
+        CompletableFuture.delayedExecutor(90, TimeUnit.MINUTES)
+                .execute(scenarioProcess::destroyForcibly);
         assertThat(readResult()).isEqualTo("ready");
     }
 

@@ -3,8 +3,8 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.ClusterImage;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
@@ -75,7 +75,8 @@ class LocalImageStoreTest {
 
     private Path writeFileWithMagic(String magic) throws IOException {
         var bytes = new byte[IMAGE_BYTES];
-        System.arraycopy(magic.getBytes(StandardCharsets.US_ASCII), 0, bytes, 0x8000, magic.length());
+        System.arraycopy(
+                magic.getBytes(StandardCharsets.US_ASCII), 0, bytes, 0x8000, magic.length());
         return Files.write(dir.resolve("some.file"), bytes);
     }
 
@@ -88,7 +89,8 @@ class LocalImageStoreTest {
         return Optional.empty();
     }
 
-    private static GuestChannel startImport(LocalImageStore imageStore, Path file, Registrar admission) {
+    private static GuestChannel startImport(
+            LocalImageStore imageStore, Path file, Registrar admission) {
         return new ProgressChannel(
                 imageStore.add("debian", file.toString(), admission).toCompletableFuture().join());
     }
@@ -124,10 +126,14 @@ class LocalImageStoreTest {
     @Test
     void largeImportQueuesBehindOtherTransfers() throws IOException {
         TestProgram.write(
-                settings.qemuImg(), Files.readString(settings.qemuImg()).replace("81920", "9000000000"));
+                settings.qemuImg(),
+                Files.readString(settings.qemuImg()).replace("81920", "9000000000"));
         var imageStore = storeWithUnlimitedSpace();
         try (var _ = imageStore.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
-                var _ = imageStore.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+                var _ =
+                        imageStore
+                                .bulkQueue()
+                                .enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var channel = startImport(imageStore, writeFileWithMagic(""), this::register)) {
             assertThat(new String(channel.read(), StandardCharsets.UTF_8))
                     .contains("waitingFor", "resyncs");
@@ -175,7 +181,8 @@ class LocalImageStoreTest {
     void transferAbortsWhenSpaceRunsLow() {
         var imageStore = new LocalImageStore(settings, new BulkQueue(), this::shrinkingFreeSpace);
 
-        assertThatThrownBy(() -> imageStore.receive(IMAGE, new ByteArrayInputStream(new byte[IMAGE_BYTES])))
+        assertThatThrownBy(() ->
+                        imageStore.receive(IMAGE, new ByteArrayInputStream(new byte[IMAGE_BYTES])))
                 .hasMessageContaining("Free up space");
 
         assertThat(imageStore.problems().get(IMAGE.reference())).contains("Free up space");
@@ -204,7 +211,13 @@ class LocalImageStoreTest {
     void importAbortsWhenClientNeverReads() throws IOException, InterruptedException {
         var imageStore = storeWithUnlimitedSpace();
 
-        new ImageFileImport(settings, imageStore, "debian", writeIso(), this::register, new ProgressJob(() -> {}))
+        new ImageFileImport(
+                        settings,
+                        imageStore,
+                        "debian",
+                        writeIso(),
+                        this::register,
+                        new ProgressJob(() -> {}))
                 .run(_ -> {}, Duration.ofMillis(1));
 
         assertNothingIsLeft();
@@ -240,7 +253,8 @@ class LocalImageStoreTest {
             Files.writeString(directory.resolve(name), "short");
         }
 
-        assertThat(storeWithUnlimitedSpace().reconcile(List.of(IMAGE), Set::of)).containsExactly(IMAGE);
+        assertThat(storeWithUnlimitedSpace().reconcile(List.of(IMAGE), Set::of))
+                .containsExactly(IMAGE);
 
         assertThat(directory.toFile().list())
                 .containsExactlyInAnyOrder(

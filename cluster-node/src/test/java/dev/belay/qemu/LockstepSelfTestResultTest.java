@@ -55,7 +55,8 @@ class LockstepSelfTestResultTest {
         return selfTest(resultsDir, "6.12.1", 2_400_000);
     }
 
-    private LockstepSelfTest selfTest(Optional<Path> resultsDir, String kernelVersion, long tscKhz) {
+    private LockstepSelfTest selfTest(
+            Optional<Path> resultsDir, String kernelVersion, long tscKhz) {
         var settings = NoQemuSettings.create(dir, resultsDir);
         return new LockstepSelfTest(
                 settings,

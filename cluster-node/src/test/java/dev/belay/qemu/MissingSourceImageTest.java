@@ -2,9 +2,9 @@ package dev.belay.qemu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import java.io.IOException;

@@ -12,8 +12,9 @@ public final class NoQemuSettings {
 
     /**
      * Creates the settings.
+     *
      * @param selfTestDir the directory for the results of the QEMU self-test, or empty to skip that
-     * test
+     *     test
      */
     public static QemuSettings create(Path dir, Optional<Path> selfTestDir) {
         return TestSettings.in(dir)

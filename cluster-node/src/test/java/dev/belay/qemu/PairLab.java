@@ -3,15 +3,15 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.KernelBoot;
 import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
@@ -136,7 +136,10 @@ final class PairLab implements AutoCloseable {
         QemuLab.awaitResult(
                 server.hypervisor()
                         .replicas()
-                        .start(runRight(epoch), spec(), epoch == 1 ? DiskHistory.NONE : DiskHistory.HAS_RUN));
+                        .start(
+                                runRight(epoch),
+                                spec(),
+                                epoch == 1 ? DiskHistory.NONE : DiskHistory.HAS_RUN));
         a.awaitEcho(GUEST_NUMBER);
     }
 
@@ -145,7 +148,8 @@ final class PairLab implements AutoCloseable {
         return QemuLab.awaitResult(startSync(primary, primaryEpoch, secondary, secondaryEpoch));
     }
 
-    CompletionStage<List<Timing>> startSync(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
+    CompletionStage<List<Timing>> startSync(
+            QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
         progress.clear();
         var address =
                 QemuLab.awaitResult(
@@ -153,7 +157,11 @@ final class PairLab implements AutoCloseable {
                                 .hypervisor()
                                 .pairs()
                                 .prepareSecondary(
-                                        runRight(secondaryEpoch), runRight(primaryEpoch), purpose, spec(), DiskHistory.HAS_RUN));
+                                        runRight(secondaryEpoch),
+                                        runRight(primaryEpoch),
+                                        purpose,
+                                        spec(),
+                                        DiskHistory.HAS_RUN));
         return primary.hypervisor()
                 .pairs()
                 .sync(
@@ -167,8 +175,12 @@ final class PairLab implements AutoCloseable {
     void useDataDisk(DiskSpec dataDisk, PairPurpose newPurpose) {
         useSpec(
                 spec.withBoot(bootWithArgument(spec, "belay.shell=10"))
-                        .withDisks(List.of(disk("root").withFastPath(dataDisk.fastPath()), dataDisk))
-                        .atLevel(newPurpose == PairPurpose.LOCKSTEP ? ProtectionLevel.SYSTEM : ProtectionLevel.RESTART),
+                        .withDisks(
+                                List.of(disk("root").withFastPath(dataDisk.fastPath()), dataDisk))
+                        .atLevel(
+                                newPurpose == PairPurpose.LOCKSTEP
+                                        ? ProtectionLevel.SYSTEM
+                                        : ProtectionLevel.RESTART),
                 newPurpose);
     }
 
@@ -196,7 +208,11 @@ final class PairLab implements AutoCloseable {
 
     void awaitWrites(QemuLab server, int epoch, int count) {
         Callable<Long> writeCount =
-                () -> qmp(server, epoch).run("query-blockstats").at("/1/stats/wr_operations").asLong();
+                () ->
+                        qmp(server, epoch)
+                                .run("query-blockstats")
+                                .at("/1/stats/wr_operations")
+                                .asLong();
         var waiter = await().atMost(Duration.ofMinutes(2)).pollInterval(Duration.ofMillis(20));
         long initialCount = waiter.until(writeCount, _ -> true);
         waiter.until(writeCount, currentCount -> currentCount >= initialCount + count);
@@ -212,7 +228,10 @@ final class PairLab implements AutoCloseable {
      */
     String establishPair(QemuLab from, int primaryEpoch, QemuLab to, int secondaryEpoch) {
         var syncMethod = sync(from, primaryEpoch, to, secondaryEpoch).getFirst().step();
-        QemuLab.awaitResult(to.hypervisor().pairs().awaitLockstep(runRight(secondaryEpoch), runRight(primaryEpoch)));
+        QemuLab.awaitResult(
+                to.hypervisor()
+                        .pairs()
+                        .awaitLockstep(runRight(secondaryEpoch), runRight(primaryEpoch)));
         return syncMethod;
     }
 
@@ -225,14 +244,16 @@ final class PairLab implements AutoCloseable {
 
     /** Returns how many lines the guest has stored on its disk. */
     long recordCount() throws IOException {
-        return Long.parseLong(a.request(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
+        return Long.parseLong(
+                a.request(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
     }
 
     ProcessHandle qemu(QemuLab server, int epoch) throws IOException {
         return replicaProcess(server, epoch, ReplicaFiles.Role.QEMU);
     }
 
-    ProcessHandle replicaProcess(QemuLab server, int epoch, ReplicaFiles.Role role) throws IOException {
+    ProcessHandle replicaProcess(QemuLab server, int epoch, ReplicaFiles.Role role)
+            throws IOException {
         var runRight = runRight(epoch);
         var files = ReplicaFiles.of(server.settings.runDir(), runRight.vm(), runRight.epoch());
         var manifest = Manifest.read(files.manifest()).orElseThrow();
@@ -243,7 +264,9 @@ final class PairLab implements AutoCloseable {
     }
 
     static void signal(ProcessHandle process, String signalName) {
-        Tool.run(Duration.ofSeconds(30), List.of("kill", "-" + signalName, Long.toString(process.pid())));
+        Tool.run(
+                Duration.ofSeconds(30),
+                List.of("kill", "-" + signalName, Long.toString(process.pid())));
     }
 
     /** Makes the guests' bridge unavailable until the returned handle is closed. */

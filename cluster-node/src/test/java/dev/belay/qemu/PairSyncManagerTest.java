@@ -5,19 +5,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.replica.ReplicaCleaner;
-import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -57,14 +57,20 @@ class PairSyncManagerTest {
         Files.createDirectories(files.dir());
         // The replica stays in the starting phase, so it is not monitored.
         var manifest = Manifest.starting(PRIMARY_RUN_RIGHT, spec(), List.of(), List.of());
-        replica = new Replica(manifest, files, new ReplicaCleaner(packetFilter, diskCopies, settings.runDir()), _ -> {});
+        replica =
+                new Replica(
+                        manifest,
+                        files,
+                        new ReplicaCleaner(packetFilter, diskCopies, settings.runDir()),
+                        _ -> {});
     }
 
     @Test
     void attemptsRollbackOfInterruptedSync() throws IOException {
         var interruptedSync = simulateSyncInProgress(8);
 
-        assertThatThrownBy(() -> syncManager.rollBackIfCurrent(interruptedSync)).hasMessageContaining("not responding");
+        assertThatThrownBy(() -> syncManager.rollBackIfCurrent(interruptedSync))
+                .hasMessageContaining("not responding");
     }
 
     @Test
@@ -75,7 +81,8 @@ class PairSyncManagerTest {
         syncManager.rollBackIfCurrent(interruptedSync);
 
         assertThat(PairState.read(replica.files())).contains(newerSync.state());
-        assertThatThrownBy(() -> syncManager.rollBackIfCurrent(newerSync)).hasMessageContaining("not responding");
+        assertThatThrownBy(() -> syncManager.rollBackIfCurrent(newerSync))
+                .hasMessageContaining("not responding");
     }
 
     @Test

@@ -62,7 +62,8 @@ class PreloadedLibraryTest {
 
         assertThat(qemuImg(fakeZfsLibrary, "convert", "-n", zeros, image).output())
                 .contains("Permission denied");
-        assertThat(qemuImg(fakeZfsLibrary + " " + library, "convert", "-n", zeros, image).output()).isEmpty();
+        assertThat(qemuImg(fakeZfsLibrary + " " + library, "convert", "-n", zeros, image).output())
+                .isEmpty();
         assertThat(Files.mismatch(image, zeros)).isNegative();
     }
 
@@ -88,7 +89,9 @@ class PreloadedLibraryTest {
         new Random(2).nextBytes(data);
         try (var file = new RandomAccessFile(directory.resolve(name).toFile(), "rw")) {
             file.setLength(IMAGE_BYTES);
-            for (int offset = 0; offset < IMAGE_BYTES / 2; offset += BLOCK_BYTES * (1 + holeBlocks.getAsInt())) {
+            for (int offset = 0;
+                    offset < IMAGE_BYTES / 2;
+                    offset += BLOCK_BYTES * (1 + holeBlocks.getAsInt())) {
                 file.seek(offset);
                 file.write(data);
             }
@@ -105,7 +108,8 @@ class PreloadedLibraryTest {
         return output;
     }
 
-    private static List<Long> holeLengths(String preloadedLibraries, Path image) throws IOException {
+    private static List<Long> holeLengths(String preloadedLibraries, Path image)
+            throws IOException {
         return new ObjectMapper()
                 .readTree(qemuImg(preloadedLibraries, "map", "--output=json", image).output())
                 .valueStream()
@@ -115,7 +119,9 @@ class PreloadedLibraryTest {
     }
 
     private static Tool.Result qemuImg(String preloadedLibraries, Object... arguments) {
-        var program = Stream.of("env", "LD_PRELOAD=" + preloadedLibraries, System.getenv("BELAY_QEMU_IMG"));
+        var program =
+                Stream.of(
+                        "env", "LD_PRELOAD=" + preloadedLibraries, System.getenv("BELAY_QEMU_IMG"));
         return Tool.run(
                 TIMEOUT,
                 Stream.concat(program, Stream.of(arguments).map(Object::toString)).toList());

@@ -6,15 +6,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.host.QemuSettings;
@@ -76,24 +76,31 @@ class QemuBuildSelectionTest {
         bravo = Optional.of(createHypervisor("b", BRAVO, "pc", () -> alpha));
     }
 
-    private void installBuild(QemuSettings realSettings, String serverDir, String build, int modifiedSeconds)
+    private void installBuild(
+            QemuSettings realSettings, String serverDir, String build, int modifiedSeconds)
             throws IOException {
         var directory = dir.resolve(serverDir).resolve("qemu-" + build);
         Files.createDirectories(directory.resolve("bin"));
-        for (var program : List.of(realSettings.qemuBinary(), realSettings.storageDaemon(), realSettings.qemuImg())) {
+        for (var program :
+                List.of(
+                        realSettings.qemuBinary(),
+                        realSettings.storageDaemon(),
+                        realSettings.qemuImg())) {
             var script = directory.resolve("bin").resolve(program.getFileName());
             Files.writeString(script, "#!/bin/sh\nexec '%s' \"$@\"\n".formatted(program));
             assertThat(script.toFile().setExecutable(true)).isTrue();
         }
         Files.writeString(directory.resolve("build"), build);
-        Files.setLastModifiedTime(directory.resolve("build"), FileTime.fromMillis(modifiedSeconds * 1000L));
+        Files.setLastModifiedTime(
+                directory.resolve("build"), FileTime.fromMillis(modifiedSeconds * 1000L));
     }
 
     private interface PeerSupplier {
         Optional<QemuHypervisor> hypervisor();
     }
 
-    private QemuHypervisor createHypervisor(String serverDir, ServerName name, String machineType, PeerSupplier peer)
+    private QemuHypervisor createHypervisor(
+            String serverDir, ServerName name, String machineType, PeerSupplier peer)
             throws IOException {
         var settings = QemuLab.settings(dir.resolve(serverDir), name.value(), "BELAY_QEMU");
         var hypervisor =
@@ -102,7 +109,8 @@ class QemuBuildSelectionTest {
                                 .machine(machineType)
                                 .build()
                                 .withProgramsIn(
-                                        dir.resolve(serverDir).resolve("qemu-" + newBuild + "/bin")),
+                                        dir.resolve(serverDir)
+                                                .resolve("qemu-" + newBuild + "/bin")),
                         new PeerQemuBuilds() {
                             @Override
                             public boolean isUsableOnAll(String build) {
@@ -116,16 +124,20 @@ class QemuBuildSelectionTest {
 
                             @Override
                             public Optional<String> buildOf(RunRight replica) {
-                                return peer.hypervisor().flatMap(host -> qemuBuildOf(host, replica));
+                                return peer.hypervisor()
+                                        .flatMap(host -> qemuBuildOf(host, replica));
                             }
 
                             @Override
                             public Optional<String> machineType(RunRight replica) {
-                                return peer.hypervisor().flatMap(host -> machineTypeOf(host, replica));
+                                return peer.hypervisor()
+                                        .flatMap(host -> machineTypeOf(host, replica));
                             }
                         },
                         () -> ClusterVersion.NEWEST);
-        hypervisor.replicas().extendDeadline(INCARNATION, BootClock.nanos() + Duration.ofSeconds(100).toNanos());
+        hypervisor
+                .replicas()
+                .extendDeadline(INCARNATION, BootClock.nanos() + Duration.ofSeconds(100).toNanos());
         return hypervisor;
     }
 
@@ -154,7 +166,9 @@ class QemuBuildSelectionTest {
         var primaryRunRight = new RunRight(new VmName("web"), new Epoch(1), ALPHA, INCARNATION);
         var secondaryRunRight = new RunRight(new VmName("web"), new Epoch(2), BRAVO, INCARNATION);
         awaitResult(primaryHost.replicas().start(primaryRunRight, spec("web"), DiskHistory.NONE));
-        assertThat(qemuBuildOf(primaryHost, primaryRunRight)).as("the newest build that all servers have").contains(oldBuild);
+        assertThat(qemuBuildOf(primaryHost, primaryRunRight))
+                .as("the newest build that all servers have")
+                .contains(oldBuild);
 
         allHaveNewBuild = true;
         var newVmRunRight = new RunRight(new VmName("late"), new Epoch(1), ALPHA, INCARNATION);
@@ -162,7 +176,8 @@ class QemuBuildSelectionTest {
         assertThat(qemuBuildOf(primaryHost, newVmRunRight)).contains(newBuild);
         var address =
                 awaitResult(
-                        secondaryHost.pairs()
+                        secondaryHost
+                                .pairs()
                                 .prepareSecondary(
                                         secondaryRunRight,
                                         primaryRunRight,
@@ -170,14 +185,18 @@ class QemuBuildSelectionTest {
                                         spec("web"),
                                         DiskHistory.HAS_RUN));
         assertThat(qemuBuildOf(secondaryHost, secondaryRunRight)).contains(oldBuild);
-        awaitResult(primaryHost.pairs().sync(primaryRunRight, secondaryRunRight, address, (_, _) -> {}));
+        awaitResult(
+                primaryHost
+                        .pairs()
+                        .sync(primaryRunRight, secondaryRunRight, address, (_, _) -> {}));
         awaitResult(secondaryHost.pairs().awaitLockstep(secondaryRunRight, primaryRunRight));
         assertThat(primaryHost.replicas().runningReplicas())
                 .filteredOn(status -> status.runRight().equals(primaryRunRight))
                 .allSatisfy(status ->
                         assertThat(status.pairRole()).isInstanceOf(PairRole.Primary.class))
                 .hasSize(1);
-        assertThat(primaryHost.inspector().qemuBuilds().runningBuilds()).containsExactlyInAnyOrder(oldBuild, newBuild);
+        assertThat(primaryHost.inspector().qemuBuilds().runningBuilds())
+                .containsExactlyInAnyOrder(oldBuild, newBuild);
     }
 
     @ParameterizedTest
@@ -203,10 +222,24 @@ class QemuBuildSelectionTest {
         assertThat(machineTypeOf(target, secondaryRunRight)).contains(OLD_MACHINE_TYPE);
     }
 
-    private void sync(RunRight primaryRunRight, RunRight secondaryRunRight, PairPurpose purpose, VmSpec spec) {
+    private void sync(
+            RunRight primaryRunRight,
+            RunRight secondaryRunRight,
+            PairPurpose purpose,
+            VmSpec spec) {
         var target = bravo.orElseThrow().pairs();
-        var address = awaitResult(target.prepareSecondary(secondaryRunRight, primaryRunRight, purpose, spec, DiskHistory.HAS_RUN));
-        awaitResult(alpha.orElseThrow().pairs().sync(primaryRunRight, secondaryRunRight, address, (_, _) -> {}));
+        var address =
+                awaitResult(
+                        target.prepareSecondary(
+                                secondaryRunRight,
+                                primaryRunRight,
+                                purpose,
+                                spec,
+                                DiskHistory.HAS_RUN));
+        awaitResult(
+                alpha.orElseThrow()
+                        .pairs()
+                        .sync(primaryRunRight, secondaryRunRight, address, (_, _) -> {}));
         awaitResult(target.awaitLockstep(secondaryRunRight, primaryRunRight));
     }
 

@@ -48,14 +48,16 @@ class QemuInstallationsTest {
                 "#!/bin/sh\necho 'QEMU emulator version %s'\n".formatted(build.split("-")[0]));
         assertThat(script.toFile().setExecutable(true)).isTrue();
         Files.writeString(directory.resolve("build"), build);
-        Files.setLastModifiedTime(directory.resolve("build"), FileTime.fromMillis(modifiedSeconds * 1000L));
+        Files.setLastModifiedTime(
+                directory.resolve("build"), FileTime.fromMillis(modifiedSeconds * 1000L));
     }
 
     private QemuInstallations installations(String configuredBuild) {
         return new QemuInstallations(
                 new QemuInstallation(
                         NoQemuSettings.create(dir, Optional.empty())
-                                .withProgramsIn(dir.resolve("qemu-" + configuredBuild).resolve("bin"))),
+                                .withProgramsIn(
+                                        dir.resolve("qemu-" + configuredBuild).resolve("bin"))),
                 new PeerQemuBuilds() {
                     @Override
                     public boolean isUsableOnAll(String build) {
@@ -94,7 +96,9 @@ class QemuInstallationsTest {
         assertThat(installations("11.2.0-c").forNewVm().version()).isEqualTo("11.1.4");
 
         buildsOnAllServers = Set.of();
-        assertThat(installations("11.2.0-c").forNewVm().version()).as("falls back to the configured build").isEqualTo("11.2.0");
+        assertThat(installations("11.2.0-c").forNewVm().version())
+                .as("falls back to the configured build")
+                .isEqualTo("11.2.0");
     }
 
     @Test
@@ -109,7 +113,9 @@ class QemuInstallationsTest {
     void secondaryRequiresSameQemuVersionAsPrimary() throws IOException {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
-        assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version()).as("the primary's build is unknown").isEqualTo("11.2.0");
+        assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version())
+                .as("the primary's build is unknown")
+                .isEqualTo("11.2.0");
 
         remoteBuild = Optional.of("11.1.3-a");
         assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version()).isEqualTo("11.1.3");
@@ -148,10 +154,12 @@ class QemuInstallationsTest {
         install("11.2.0-c", 3);
         buildsOnAllServers = Set.of("11.2.0-old");
         remoteBuild = Optional.of("11.2.0-c");
-        assertThat(chooseInstallationFor(PairPurpose.MIGRATION).settings().qemuBinary().toString()).contains("11.2.0-c");
+        assertThat(chooseInstallationFor(PairPurpose.MIGRATION).settings().qemuBinary().toString())
+                .contains("11.2.0-c");
 
         remoteBuild = Optional.of("11.10.0-d");
-        assertThatThrownBy(() -> chooseInstallationFor(PairPurpose.MIGRATION)).hasMessageContaining("11.10.0-d");
+        assertThatThrownBy(() -> chooseInstallationFor(PairPurpose.MIGRATION))
+                .hasMessageContaining("11.10.0-d");
     }
 
     @Test
@@ -162,7 +170,8 @@ class QemuInstallationsTest {
     }
 
     private QemuInstallation chooseInstallationFor(PairPurpose purpose) {
-        return installations("11.2.0-c").forPeerOf(REMOTE_PRIMARY, purpose, VmSpec.of(REMOTE_PRIMARY.vm(), 16));
+        return installations("11.2.0-c")
+                .forPeerOf(REMOTE_PRIMARY, purpose, VmSpec.of(REMOTE_PRIMARY.vm(), 16));
     }
 
     @Test
@@ -170,7 +179,11 @@ class QemuInstallationsTest {
         install("11.1.3-a", 1);
         var configured = new QemuInstallation(NoQemuSettings.create(dir, Optional.empty()));
         var installations =
-                new QemuInstallations(configured, PeerQemuBuilds.NONE, new ReplicaRegistry(), () -> clusterVersion);
+                new QemuInstallations(
+                        configured,
+                        PeerQemuBuilds.NONE,
+                        new ReplicaRegistry(),
+                        () -> clusterVersion);
 
         assertThat(installations.usableBuilds()).isEmpty();
         assertThat(installations.forNewVm()).isSameAs(configured);

@@ -1,17 +1,17 @@
 package dev.belay.qemu;
 
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.KernelBoot;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Tool;
-import dev.belay.os.Await;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.TestSettings;
@@ -71,6 +71,7 @@ public final class QemuLab implements AutoCloseable {
 
     /**
      * Creates a server.
+     *
      * @param serverNumber distinguishes the servers of one test
      */
     QemuLab(int serverNumber) throws IOException {
@@ -88,7 +89,8 @@ public final class QemuLab implements AutoCloseable {
         this(0, PairSettings.DEFAULT, lease);
     }
 
-    private QemuLab(int serverNumber, PairSettings pairSettings, Duration lease) throws IOException {
+    private QemuLab(int serverNumber, PairSettings pairSettings, Duration lease)
+            throws IOException {
         this.lease = lease;
         dir = Files.createTempDirectory("qlab");
         networkNumber = allocateNetwork();
@@ -103,7 +105,8 @@ public final class QemuLab implements AutoCloseable {
         ip("addr", "add", secondSubnetAddress(1) + "/24", "dev", bridge);
         ip("link", "set", bridge, "up");
         hypervisor = createHypervisor();
-        renewals.scheduleAtFixedRate(this::renew, 0, RENEWAL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+        renewals.scheduleAtFixedRate(
+                this::renew, 0, RENEWAL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Reserves a network number, which makes this fixture's bridge name and addresses unique. */
@@ -111,7 +114,8 @@ public final class QemuLab implements AutoCloseable {
         synchronized (NETWORKS_IN_USE) {
             int freeNumber = NETWORKS_IN_USE.nextClearBit(0);
             if (freeNumber >= MAX_NETWORKS) {
-                throw new IllegalStateException("Expected at most " + MAX_NETWORKS + " labs at once");
+                throw new IllegalStateException(
+                        "Expected at most " + MAX_NETWORKS + " labs at once");
             }
             NETWORKS_IN_USE.set(freeNumber);
             return freeNumber;
@@ -278,7 +282,9 @@ public final class QemuLab implements AutoCloseable {
 
     /** Waits until the guest's echo service replies. */
     String awaitEcho(int guestNumber) throws InterruptedException {
-        for (var deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(300); ; Thread.sleep(50)) {
+        for (var deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
+                ;
+                Thread.sleep(50)) {
             try {
                 return request(guestNumber, 7, "hello", Duration.ofSeconds(2));
             } catch (IOException e) {

@@ -45,7 +45,10 @@ class QemuProberTest {
         var settings = NoQemuSettings.create(dir, Optional.empty());
         return new QemuProber(
                 new QemuInstallations(
-                        new QemuInstallation(settings), PeerQemuBuilds.NONE, new ReplicaRegistry(), () -> 4),
+                        new QemuInstallation(settings),
+                        PeerQemuBuilds.NONE,
+                        new ReplicaRegistry(),
+                        () -> 4),
                 clusterVersion::get);
     }
 
@@ -55,7 +58,9 @@ class QemuProberTest {
         var prober = prober();
         await().atMost(Duration.ofSeconds(60)).until(() -> prober.currentInfo().isPresent());
         assertThat(prober.currentInfo())
-                .contains(new QemuInfo("11.1.3", "pc-i440fx-11.1", "tcg", "default", Optional.empty()));
+                .contains(
+                        new QemuInfo(
+                                "11.1.3", "pc-i440fx-11.1", "tcg", "default", Optional.empty()));
 
         installFakeQemu("exit 1");
         await().atMost(Duration.ofSeconds(60))
@@ -64,7 +69,8 @@ class QemuProberTest {
                 .contains("11.1.3 is no longer available", "--version");
 
         Files.delete(dir.resolve("qemu"));
-        assertThat(prober.currentInfo().flatMap(QemuInfo::lockstepProblem).orElseThrow()).contains("cannot find");
+        assertThat(prober.currentInfo().flatMap(QemuInfo::lockstepProblem).orElseThrow())
+                .contains("cannot find");
     }
 
     @Test
@@ -83,9 +89,13 @@ class QemuProberTest {
     @Test
     void detectsMachineTypeOrCpuMismatch() {
         assertThat(QemuProber.describeMismatch(COMMAND_LINE, MACHINE, "EPYC")).isEmpty();
-        assertThat(QemuProber.describeMismatch(COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC").orElseThrow())
+        assertThat(
+                        QemuProber.describeMismatch(COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC")
+                                .orElseThrow())
                 .contains(MACHINE + " but", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
-        assertThat(QemuProber.describeMismatch(COMMAND_LINE, "pc-i440fx-11.1,accel=kvm:tcg", "EPYC"))
+        assertThat(
+                        QemuProber.describeMismatch(
+                                COMMAND_LINE, "pc-i440fx-11.1,accel=kvm:tcg", "EPYC"))
                 .as("a changed accelerator setting is not a mismatch")
                 .isEmpty();
         assertThat(QemuProber.describeMismatch(COMMAND_LINE, MACHINE, "").orElseThrow())

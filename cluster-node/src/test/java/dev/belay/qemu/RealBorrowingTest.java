@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
@@ -78,15 +78,22 @@ class RealBorrowingTest {
             var failedAtNanos = System.nanoTime();
             assertThat(lab.a.nextEvent(Duration.ofSeconds(30)))
                     .isInstanceOf(ReplicaEvent.DiskFailed.class);
-            System.out.printf("measured: failure reported after %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
+            System.out.printf(
+                    "measured: failure reported after %d ms%n",
+                    (System.nanoTime() - failedAtNanos) / 1_000_000);
             borrowMirrorDisks();
-            System.out.printf("measured: guest resumed after %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
+            System.out.printf(
+                    "measured: guest resumed after %d ms%n",
+                    (System.nanoTime() - failedAtNanos) / 1_000_000);
             diskClient.awaitReplies(30);
             memoryClient.awaitReplies(10);
             assertBorrowing();
             borrowMirrorDisks();
             System.out.println(
-                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
 
             lab.a.reopen();
             assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
@@ -168,7 +175,11 @@ class RealBorrowingTest {
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .sync(lab.runRight(1), lab.runRight(2), staleAddress, (_, _) -> {})))
+                                            .sync(
+                                                    lab.runRight(1),
+                                                    lab.runRight(2),
+                                                    staleAddress,
+                                                    (_, _) -> {})))
                     .hasMessageContaining("could not be migrated to its mirror");
             diskClient.awaitReplies(10);
 
@@ -178,10 +189,17 @@ class RealBorrowingTest {
                     lab.a
                             .hypervisor()
                             .pairs()
-                            .sync(lab.runRight(1), lab.runRight(2), prepareMigrationTarget(), (_, _) -> {}));
-            assertThatThrownBy(this::borrowMirrorDisks).hasMessageContaining("already been migrated");
+                            .sync(
+                                    lab.runRight(1),
+                                    lab.runRight(2),
+                                    prepareMigrationTarget(),
+                                    (_, _) -> {}));
+            assertThatThrownBy(this::borrowMirrorDisks)
+                    .hasMessageContaining("already been migrated");
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
-            System.out.printf("measured: migration took %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
+            System.out.printf(
+                    "measured: migration took %d ms%n",
+                    (System.nanoTime() - startNanos) / 1_000_000);
             awaitResult(
                     lab.a
                             .hypervisor()
@@ -192,7 +210,10 @@ class RealBorrowingTest {
             memoryClient.assertNoFailure();
             diskClient.assertNoFailure();
             System.out.println(
-                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             assertThat(lab.b.hypervisor().replicas().runningReplicas())
                     .singleElement()
                     .satisfies(status ->

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -90,7 +90,9 @@ class RealComparisonTest {
         var qmp = lab.qmp(lab.b, epoch);
         qmp.run("stop");
         for (var diskName : List.of("root", "data")) {
-            assertThat(Files.mismatch(diskFile(lab.a, diskName), diskFile(lab.b, diskName))).as(diskName).isEqualTo(-1);
+            assertThat(Files.mismatch(diskFile(lab.a, diskName), diskFile(lab.b, diskName)))
+                    .as(diskName)
+                    .isEqualTo(-1);
         }
         qmp.run("cont");
     }
@@ -229,7 +231,10 @@ class RealComparisonTest {
             var address = prepareMirror();
             fault.run();
             var sync =
-                    lab.b.hypervisor().pairs().sync(lab.runRight(3), lab.runRight(4), address, (_, _) -> {});
+                    lab.b
+                            .hypervisor()
+                            .pairs()
+                            .sync(lab.runRight(3), lab.runRight(4), address, (_, _) -> {});
             assertThat(awaitResult(sync).getFirst().step()).isEqualTo("copied the disks");
             awaitResult(lab.a.hypervisor().pairs().awaitLockstep(lab.runRight(4), lab.runRight(3)));
             diskClient.awaitReplies(10);

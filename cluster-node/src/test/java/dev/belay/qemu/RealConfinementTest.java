@@ -5,18 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
 import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.PairPurpose;
 import dev.belay.os.Tool;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.DiskCopyFiles;
-import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import java.io.IOException;
@@ -71,7 +71,9 @@ class RealConfinementTest {
                         .replicas()
                         .start(
                                 runRight,
-                                lab.a.spec(vm, guestNumber, List.of(disks)).withBoot(Optional.empty()),
+                                lab.a
+                                        .spec(vm, guestNumber, List.of(disks))
+                                        .withBoot(Optional.empty()),
                                 DiskHistory.NONE));
         return ReplicaFiles.of(lab.a.settings.runDir(), runRight.vm(), runRight.epoch());
     }
@@ -88,7 +90,8 @@ class RealConfinementTest {
         qmp.run("blockdev-del", QmpClient.arguments().put("node-name", "probe"));
     }
 
-    private static void connectToNbdExport(PairQmp qmp, ReplicaFiles replicaFiles) throws IOException {
+    private static void connectToNbdExport(PairQmp qmp, ReplicaFiles replicaFiles)
+            throws IOException {
         var manifest = Manifest.read(replicaFiles.manifest()).orElseThrow();
         qmp.run(
                 "blockdev-add",
@@ -137,9 +140,14 @@ class RealConfinementTest {
                 assertThatThrownBy(() -> open(qmp, file, true), "%s", file)
                         .hasMessageContaining(DENIED);
             }
-            assertThatThrownBy(() -> connectToNbdExport(qmp, otherFiles)).hasMessageContaining(DENIED);
-            for (var socket : List.of(otherFiles.qmpSocket(Role.QEMU), ownFiles.dir().resolve("qemu.leash"))) {
-                var nbdOptions = QmpClient.arguments().put("driver", "nbd").put("node-name", "socket");
+            assertThatThrownBy(() -> connectToNbdExport(qmp, otherFiles))
+                    .hasMessageContaining(DENIED);
+            for (var socket :
+                    List.of(
+                            otherFiles.qmpSocket(Role.QEMU),
+                            ownFiles.dir().resolve("qemu.leash"))) {
+                var nbdOptions =
+                        QmpClient.arguments().put("driver", "nbd").put("node-name", "socket");
                 nbdOptions.putObject("server").put("type", "unix").put("path", socket.toString());
                 assertThatThrownBy(() -> qmp.run("blockdev-add", nbdOptions))
                         .hasMessageContaining(DENIED);
@@ -199,7 +207,9 @@ class RealConfinementTest {
         assertThatThrownBy(() -> start(PairLab.VM, 1, localDisk(top)))
                 .hasMessageContaining("another VM");
 
-        qemuImg("create -f qcow2 -o data_file=%s %s 8M".formatted(lab.b.dir.resolve("elsewhere"), top));
+        qemuImg(
+                "create -f qcow2 -o data_file=%s %s 8M"
+                        .formatted(lab.b.dir.resolve("elsewhere"), top));
         assertThatThrownBy(() -> start("third", 3, localDisk(top)))
                 .hasMessageContaining("outside its own directory");
     }
@@ -216,7 +226,9 @@ class RealConfinementTest {
         var secretFile = Files.writeString(lab.a.dir.resolve("key"), "secret");
         qemuImg(
                 "rebase -u -b %s -F raw %s"
-                        .formatted(secretFile, diskCopies.paths().hiddenOverlay(vm, PairLab.disk("root"), epoch)));
+                        .formatted(
+                                secretFile,
+                                diskCopies.paths().hiddenOverlay(vm, PairLab.disk("root"), epoch)));
 
         assertThatThrownBy(() -> disks.prepare(lab.spec(), new Epoch(3), DiskHistory.HAS_RUN))
                 .hasMessageContaining("was altered");
@@ -237,6 +249,7 @@ class RealConfinementTest {
         awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
 
         var mirrorFiles = ReplicaFiles.of(lab.b.settings.runDir(), lab.spec().name(), new Epoch(2));
-        assertThatThrownBy(() -> connectToNbdExport(lab.qmp(lab.a, 1), mirrorFiles)).hasMessageContaining(DENIED);
+        assertThatThrownBy(() -> connectToNbdExport(lab.qmp(lab.a, 1), mirrorFiles))
+                .hasMessageContaining(DENIED);
     }
 }

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.PairPurpose;
 import dev.belay.os.SparseFile;
 import dev.belay.os.Tool;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -45,7 +45,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RealDataPathTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long MIB = 1 << 20;
-    private static final String FILL_COMMAND = "dd if=/dev/%s of=/dev/vdb bs=1M count=8 oflag=direct";
+    private static final String FILL_COMMAND =
+            "dd if=/dev/%s of=/dev/vdb bs=1M count=8 oflag=direct";
 
     @AutoClose private final PairLab lab = new PairLab();
 
@@ -61,7 +62,9 @@ class RealDataPathTest {
     }
 
     private List<Long> usedMibOnBothServers() {
-        return Stream.of(lab.a, lab.b).map(server -> usedMib(PairLab.diskFile(server, "data.raw"))).toList();
+        return Stream.of(lab.a, lab.b)
+                .map(server -> usedMib(PairLab.diskFile(server, "data.raw")))
+                .toList();
     }
 
     private void startPaired(DiskSpec dataDisk, PairPurpose purpose) throws InterruptedException {
@@ -112,9 +115,14 @@ class RealDataPathTest {
         "MIRROR,false,true,32,32"
     })
     void writingZerosFreesSpaceOnBothCopiesUnlessPreallocated(
-            PairPurpose purpose, boolean fastPath, boolean preallocate, long filledMib, long zeroedMib)
+            PairPurpose purpose,
+            boolean fastPath,
+            boolean preallocate,
+            long filledMib,
+            long zeroedMib)
             throws Exception {
-        startPaired(PairLab.disk("data").withFastPath(fastPath).withPreallocate(preallocate), purpose);
+        startPaired(
+                PairLab.disk("data").withFastPath(fastPath).withPreallocate(preallocate), purpose);
         lab.runInGuest(FILL_COMMAND.formatted("urandom"));
         assertThat(usedMibOnBothServers()).containsOnly(filledMib);
         lab.runInGuest(FILL_COMMAND.formatted("zero"));
@@ -129,7 +137,8 @@ class RealDataPathTest {
         assertThat(Files.readString(Path.of("/proc/" + daemon.pid() + "/maps")))
                 .contains("belay-seek.so", "[aio]");
         for (long piece = 0; piece < 128; piece++) {
-            SparseFile.allocate(PairLab.diskFile(lab.a, "data.raw"), (piece * 37 % 128) << 16, 1 << 16);
+            SparseFile.allocate(
+                    PairLab.diskFile(lab.a, "data.raw"), (piece * 37 % 128) << 16, 1 << 16);
         }
         lab.runInGuest(FILL_COMMAND.formatted("urandom"));
         lab.establishPair(lab.a, 1, lab.b, 2);
@@ -170,7 +179,8 @@ class RealDataPathTest {
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.DiskUnresponsive.class);
                 // Restart the node during the hang. FastPathTest covers the case without a restart.
                 awaitResult(lab.a.reopen().replicas().reattach());
-                assertThatThrownBy(() -> awaitResult(switchToMirrorDisks())).isInstanceOf(HypervisorException.class);
+                assertThatThrownBy(() -> awaitResult(switchToMirrorDisks()))
+                        .isInstanceOf(HypervisorException.class);
                 assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.Exited.class).toString())
                         .contains("fast-path disk");
                 acknowledgedWrites = client.lastSequenceNumber();

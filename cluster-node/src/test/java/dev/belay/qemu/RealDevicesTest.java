@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.vm.placement.DeviceIdentity;
 import dev.belay.input.NicAddresses;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.DiskBus;
@@ -15,8 +17,6 @@ import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.PairPurpose;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -57,7 +57,8 @@ class RealDevicesTest {
                             .withHardware(Hardware.LEGACY.withFlags(CpuFlags.HYPER_V));
             var nic = desiredSpec.nics().getFirst();
             var previousSpec =
-                    desiredSpec.withDisks(List.of(PairLab.disk("old"), PairLab.disk("root")))
+                    desiredSpec
+                            .withDisks(List.of(PairLab.disk("old"), PairLab.disk("root")))
                             .withNics(
                                     List.of(
                                             new NicSpec(
@@ -68,12 +69,14 @@ class RealDevicesTest {
             lab.start(lab.a, 1);
             lab.establishPair(lab.a, 1, lab.b, 2);
             lab.kill(lab.a, 1);
-            QemuLab.awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            QemuLab.awaitResult(
+                    lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
             lab.useSpec(spec, PairPurpose.LOCKSTEP);
             lab.establishPair(lab.b, 2, lab.a, 3);
             lab.qemu(lab.b, 2).destroyForcibly();
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
-            QemuLab.awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(2)));
+            QemuLab.awaitResult(
+                    lab.a.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(2)));
 
             lab.runInGuest(
                     "cd /sys/bus/pci/devices && ls *:09.0/virtio*/block/vda && grep %s *:05.0/virtio*/net/eth0/address"
@@ -93,7 +96,10 @@ class RealDevicesTest {
                             .withFirmware(firmware)
                             .withDisks(List.of(data, root))
                             .withBootOrder(List.of("root"))
-                            .withCdroms(List.of(new CdromSpec("rescue", Optional.of(writeBootableIso(dir)))));
+                            .withCdroms(
+                                    List.of(
+                                            new CdromSpec(
+                                                    "rescue", Optional.of(writeBootableIso(dir)))));
             var disks = new ArrayList<>(vm.disks());
             if (firmware == Firmware.UEFI_SECURE) {
                 disks.add(DiskSpec.UEFI_VARIABLES);
@@ -103,10 +109,13 @@ class RealDevicesTest {
                     resolveDevices(vm.withDisks(disks).withBootOrder(List.of()), specWithoutRoot)
                             .withBootOnce(Optional.of("rescue"));
             var runRight = lab.runRight("web", 1);
-            var serialLog = ReplicaFiles.of(lab.settings.runDir(), runRight.vm(), runRight.epoch()).serialLog();
+            var serialLog =
+                    ReplicaFiles.of(lab.settings.runDir(), runRight.vm(), runRight.epoch())
+                            .serialLog();
             boolean isBios = firmware == Firmware.BIOS;
 
-            QemuLab.awaitResult(lab.hypervisor().replicas().start(runRight, spec, DiskHistory.NONE));
+            QemuLab.awaitResult(
+                    lab.hypervisor().replicas().start(runRight, spec, DiskHistory.NONE));
             assertThat(firstBootAttempt(serialLog, 0)).contains(isBios ? "rescue" : "DVD-ROM");
 
             var qmp = new PairQmp(runRight, () -> lab.hypervisor().qmp(runRight));
@@ -115,12 +124,16 @@ class RealDevicesTest {
             qmp.run("system_reset");
             qmp.run("cont");
             var uefiDevicePath = bus == DiskBus.SATA ? "Sata(0x1," : "Pci(0x9,";
-            assertThat(firstBootAttempt(serialLog, logOffset)).contains(isBios ? "root" : uefiDevicePath);
+            assertThat(firstBootAttempt(serialLog, logOffset))
+                    .contains(isBios ? "root" : uefiDevicePath);
         }
     }
 
     private static VmSpec resolveDevices(VmSpec desiredSpec, VmSpec currentSpec) {
-        return DeviceIdentity.resolve(desiredSpec, currentSpec, number -> NicAddresses.generateMac(desiredSpec.name(), number));
+        return DeviceIdentity.resolve(
+                desiredSpec,
+                currentSpec,
+                number -> NicAddresses.generateMac(desiredSpec.name(), number));
     }
 
     /**
@@ -132,9 +145,11 @@ class RealDevicesTest {
         return await().atMost(Duration.ofMinutes(1))
                 .until(
                         () ->
-                                attemptPattern.matcher(
+                                attemptPattern
+                                        .matcher(
                                                 Files.readString(
-                                                                serialLog, StandardCharsets.ISO_8859_1)
+                                                                serialLog,
+                                                                StandardCharsets.ISO_8859_1)
                                                         .substring(offset))
                                         .results()
                                         .findFirst(),
@@ -148,7 +163,10 @@ class RealDevicesTest {
      * halts.
      */
     private static byte[] bootSector(String name) {
-        var code = new StringBuilder("baf803"); // The code is "mov dx, 0x3f8", followed by "mov al, letter; out dx, al" for each letter.
+        var code =
+                new StringBuilder(
+                        "baf803"); // The code is "mov dx, 0x3f8", followed by "mov al, letter; out
+        // dx, al" for each letter.
         ("booted " + name + "\n")
                 .chars()
                 .forEach(letter -> code.append("b0%02xee".formatted(letter)));
@@ -159,7 +177,8 @@ class RealDevicesTest {
                 .array();
     }
 
-    private static DiskSpec writeBootableDisk(Path dir, String name, DiskBus bus) throws IOException {
+    private static DiskSpec writeBootableDisk(Path dir, String name, DiskBus bus)
+            throws IOException {
         var file = Files.write(dir.resolve(name), Arrays.copyOf(bootSector(name), 8 << 20));
         return new DiskSpec(
                 name, DiskKind.MIRRORED, Optional.of(file.toString()), "raw", 0, false, bus);

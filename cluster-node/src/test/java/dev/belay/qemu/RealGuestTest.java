@@ -7,9 +7,9 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Cause;
+import dev.belay.model.RunRight;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.RunRight;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.qmp.QmpClient;
@@ -58,7 +58,10 @@ class RealGuestTest {
 
     private RunRight start() {
         var runRight = lab.runRight("web", 1);
-        awaitResult(lab.hypervisor().replicas().start(runRight, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
+        awaitResult(
+                lab.hypervisor()
+                        .replicas()
+                        .start(runRight, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
         return runRight;
     }
 
@@ -89,7 +92,8 @@ class RealGuestTest {
         var replicas = lab.hypervisor().replicas();
         awaitResult(replicas.start(runRight, specWithoutOs, DiskHistory.NONE));
 
-        var killReason = awaitResult(replicas.stop(runRight.vm(), runRight.epoch(), StopMode.LEAVE));
+        var killReason =
+                awaitResult(replicas.stop(runRight.vm(), runRight.epoch(), StopMode.LEAVE));
 
         assertThat(killReason.orElseThrow())
                 .matches("killed after 3\\d s: the guest did not shut down");
@@ -138,24 +142,34 @@ class RealGuestTest {
 
             await().atMost(TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(lab.hypervisor().replicas().guestProblem(runRight).orElse(""))
+                            assertThat(
+                                            lab.hypervisor()
+                                                    .replicas()
+                                                    .guestProblem(runRight)
+                                                    .orElse(""))
                                     .contains("'data'", directory + " is full"));
             assertThat(writes).isNotDone();
 
             Files.delete(fillerFile);
             await().atMost(TIMEOUT).until(writes::isDone);
             writes.join();
-            await().atMost(TIMEOUT).until(() -> lab.hypervisor().replicas().guestProblem(runRight).isEmpty());
+            await().atMost(TIMEOUT)
+                    .until(() -> lab.hypervisor().replicas().guestProblem(runRight).isEmpty());
             assertThat(lab.bootId(1)).isEqualTo(bootId);
             assertThat(lab.events).isEmpty();
-            awaitResult(lab.hypervisor().replicas().stop(runRight.vm(), runRight.epoch(), StopMode.KILL));
+            awaitResult(
+                    lab.hypervisor()
+                            .replicas()
+                            .stop(runRight.vm(), runRight.epoch(), StopMode.KILL));
         } finally {
             run("umount", "--lazy", directory.toString());
         }
     }
 
     private static void run(String... command) {
-        assertThat(Tool.run(TIMEOUT, List.of(command)).isSuccess()).as(String.join(" ", command)).isTrue();
+        assertThat(Tool.run(TIMEOUT, List.of(command)).isSuccess())
+                .as(String.join(" ", command))
+                .isTrue();
     }
 
     private static final class NoOpListener implements QmpListener {

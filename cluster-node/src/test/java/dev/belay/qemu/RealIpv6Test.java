@@ -57,7 +57,9 @@ class RealIpv6Test {
 
         void receive() throws IOException {
             var timestamps = replies.readLine().split(" ", -1);
-            assertThat(timestamps[0]).as("previous timestamp according to the guest").isEqualTo(lastTimestamp);
+            assertThat(timestamps[0])
+                    .as("previous timestamp according to the guest")
+                    .isEqualTo(lastTimestamp);
             lastTimestamp = timestamps[1];
         }
 
@@ -112,7 +114,9 @@ class RealIpv6Test {
                     pendingClient.receive();
                     System.out.printf(
                             "measured: takeover %d, %d ms per held reply, both answered after %d ms%n",
-                            epoch, heldNanos / 2_000_000, (System.nanoTime() - startNanos) / 1_000_000);
+                            epoch,
+                            heldNanos / 2_000_000,
+                            (System.nanoTime() - startNanos) / 1_000_000);
                     lab.kill(primary, epoch);
                 }
             }
@@ -134,18 +138,21 @@ class RealIpv6Test {
                 long startNanos = System.nanoTime();
                 assertThat(download.getInputStream().readAllBytes()).hasSize(500_000);
                 System.out.printf(
-                        "measured: 500 kB in %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
+                        "measured: 500 kB in %d ms%n",
+                        (System.nanoTime() - startNanos) / 1_000_000);
 
                 QemuLab.awaitResult(lab.a.reopen().replicas().reattach());
                 client.roundTrip();
                 long checkpoints = lab.a.hypervisor().checkpointCount(lab.runRight(1));
                 client.roundTrip();
                 client.roundTrip();
-                assertThat(lab.a.hypervisor().checkpointCount(lab.runRight(1))).isGreaterThan(checkpoints);
+                assertThat(lab.a.hypervisor().checkpointCount(lab.runRight(1)))
+                        .isGreaterThan(checkpoints);
 
                 client.send("");
                 lab.kill(lab.b, 2);
-                QemuLab.awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+                QemuLab.awaitResult(
+                        lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
                 client.receive();
                 client.roundTrip();
                 lab.establishPair(lab.a, 1, lab.b, 3);

@@ -35,7 +35,10 @@ class RealLargeSyncTest {
 
     @AutoClose
     private final PairLab lab =
-            new PairLab(PairSettingsBuilder.builder(PairSettings.DEFAULT).stallTimeout(STALL_TIMEOUT).build());
+            new PairLab(
+                    PairSettingsBuilder.builder(PairSettings.DEFAULT)
+                            .stallTimeout(STALL_TIMEOUT)
+                            .build());
 
     RealLargeSyncTest() throws IOException {}
 
@@ -66,7 +69,10 @@ class RealLargeSyncTest {
         occupyReceiverSlot("three");
         awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
         assertThat(lab.establishPair(lab.a, 1, lab.b, 3)).contains("KiB that had changed");
-        assertThat(Files.mismatch(PairLab.diskFile(lab.a, "data.raw"), PairLab.diskFile(lab.b, "data.raw")))
+        assertThat(
+                        Files.mismatch(
+                                PairLab.diskFile(lab.a, "data.raw"),
+                                PairLab.diskFile(lab.b, "data.raw")))
                 .isNegative();
     }
 
@@ -124,7 +130,9 @@ class RealLargeSyncTest {
                                     }
                                 });
         try {
-            await().atMost(TIMEOUT).during(STALL_TIMEOUT.plusSeconds(1)).until(this::isScanningForHoles);
+            await().atMost(TIMEOUT)
+                    .during(STALL_TIMEOUT.plusSeconds(1))
+                    .until(this::isScanningForHoles);
         } finally {
             PairLab.signal(daemon, "CONT");
         }
@@ -144,7 +152,11 @@ class RealLargeSyncTest {
     }
 
     private boolean isQueuedBehind(String jobs) {
-        return lab.a.hypervisor().inspector().transfers().containsValue(TransferProgress.queued(jobs));
+        return lab.a
+                .hypervisor()
+                .inspector()
+                .transfers()
+                .containsValue(TransferProgress.queued(jobs));
     }
 
     /** Takes one slot in server a's queue of bulk transfers. */

@@ -3,9 +3,9 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.VmName;
 import dev.belay.replica.LoadHistory;
 import java.time.Duration;
 import java.util.List;
@@ -45,7 +45,11 @@ class RealLoadTest {
             assertThat(latestSamples)
                     .hasSize(VM_COUNT + 1)
                     .allSatisfy((_, sample) -> assertThat(sample.memoryBytes()).isPositive());
-            var writerSample = inspector.loadHistory().samples(Optional.of(new VmName("vm3")), false).getLast();
+            var writerSample =
+                    inspector
+                            .loadHistory()
+                            .samples(Optional.of(new VmName("vm3")), false)
+                            .getLast();
             assertThat(writerSample.diskWriteBytes()).isPositive();
             assertThat(writerSample.networkOutBytes()).isPositive();
             assertThat(writerSample.networkInBytes()).isGreaterThan(writerSample.networkOutBytes());
@@ -54,10 +58,12 @@ class RealLoadTest {
             for (int i = 0; i < SAMPLE_COUNT; i++) {
                 inspector.sampleLoad();
             }
-            double cpuMillisPerSample = (double) cpuTime().minus(initialCpuTime).toMillis() / SAMPLE_COUNT;
+            double cpuMillisPerSample =
+                    (double) cpuTime().minus(initialCpuTime).toMillis() / SAMPLE_COUNT;
             System.out.printf(
                     "measured: %.1f ms of CPU per sample, or %.2f%% of a core%n",
-                    cpuMillisPerSample, 100 * cpuMillisPerSample / LoadHistory.SAMPLE_INTERVAL.toMillis());
+                    cpuMillisPerSample,
+                    100 * cpuMillisPerSample / LoadHistory.SAMPLE_INTERVAL.toMillis());
         }
     }
 

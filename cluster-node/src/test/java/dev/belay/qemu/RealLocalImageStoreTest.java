@@ -106,7 +106,8 @@ class RealLocalImageStoreTest {
         "empty.raw, is empty",
         "missing.raw, does not exist",
     })
-    void rejectsUnusableFileWithHelpfulMessage(String name, String expectedMessage) throws IOException {
+    void rejectsUnusableFileWithHelpfulMessage(String name, String expectedMessage)
+            throws IOException {
         var base = createImageFile("raw").toString();
         qemuImg(
                 "create",
@@ -130,10 +131,12 @@ class RealLocalImageStoreTest {
         "RW 8 ZERO, RW ZERO",
         "'', but QEMU reads"
     })
-    void vmdkThatQemuWouldMisreadIsRejected(String descriptorLine, String expectedMessage) throws IOException {
+    void vmdkThatQemuWouldMisreadIsRejected(String descriptorLine, String expectedMessage)
+            throws IOException {
         var file = dir.resolve("disk.vmdk");
         qemuImg("create", "-f", "vmdk", "-o", "subformat=monolithicFlat", file.toString(), "1M");
-        Files.writeString(file, Files.readString(file).replace("\nRW", "\n" + descriptorLine + "\nRW"));
+        Files.writeString(
+                file, Files.readString(file).replace("\nRW", "\n" + descriptorLine + "\nRW"));
 
         assertThat(importError(file)).contains(expectedMessage);
     }
@@ -141,7 +144,14 @@ class RealLocalImageStoreTest {
     @Test
     void splitVmdkWithTruncatedExtentIsRejected() throws IOException {
         var file = dir.resolve("disk.vmdk");
-        qemuImg("create", "-f", "vmdk", "-o", "subformat=twoGbMaxExtentFlat", file.toString(), "2049M");
+        qemuImg(
+                "create",
+                "-f",
+                "vmdk",
+                "-o",
+                "subformat=twoGbMaxExtentFlat",
+                file.toString(),
+                "2049M");
         Files.write(dir.resolve("disk-f002.vmdk"), new byte[512]);
 
         assertThat(importError(file)).contains("is truncated");
@@ -181,7 +191,8 @@ class RealLocalImageStoreTest {
         var bytes = readAll(imageStore.read(image).toCompletableFuture().join());
         var directory = Files.createDirectory(dir.resolve("bravo"));
         var receiver =
-                new LocalImageStore(QemuLab.settings(directory, "bravo", "BELAY_QEMU"), new BulkQueue());
+                new LocalImageStore(
+                        QemuLab.settings(directory, "bravo", "BELAY_QEMU"), new BulkQueue());
         assertThat(receiver.reconcile(registeredImages, Set::of)).containsExactly(image);
         assertThat(receiver.problems()).containsEntry(image.reference(), "not transferred yet");
 
@@ -218,7 +229,9 @@ class RealLocalImageStoreTest {
             out.setLength(out.length() / 2);
         }
 
-        assertThat(new LocalImageStore(settings, new BulkQueue()).reconcile(registeredImages, Set::of))
+        assertThat(
+                        new LocalImageStore(settings, new BulkQueue())
+                                .reconcile(registeredImages, Set::of))
                 .containsExactly(image);
 
         assertThat(fileNames())

@@ -55,7 +55,8 @@ class RealLockstepSelfTestTest {
     private Path wrapQemu(String line) {
         return TestProgram.write(
                 dir.resolve("qemu"),
-                "#!/bin/bash\n%s\nexec %s \"$@\"\n".formatted(line, QemuLab.pathFromEnv("BELAY_QEMU")));
+                "#!/bin/bash\n%s\nexec %s \"$@\"\n"
+                        .formatted(line, QemuLab.pathFromEnv("BELAY_QEMU")));
     }
 
     private static LockstepSelfTest selfTest(QemuSettings settings) {
@@ -99,7 +100,8 @@ class RealLockstepSelfTestTest {
         var firstRun = selfTest(settings);
         firstRun.start();
         awaitPass(firstRun);
-        System.out.printf("measured: self-test took %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
+        System.out.printf(
+                "measured: self-test took %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
         // Check for leaked tap devices. Polling is needed because concurrent tests create temporary
         // taps too.
         var newTaps = new ArrayList<>(Taps.devicesWithPrefix(""));

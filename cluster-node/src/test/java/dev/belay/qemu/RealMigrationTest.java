@@ -7,11 +7,11 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Timing;
+import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.PairAddress;
-import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.replica.HypervisorException;
@@ -61,13 +61,16 @@ class RealMigrationTest {
     }
 
     private void startWithDisk(DiskSpec diskSpec) throws Exception {
-        lab.useSpec(withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of(diskSpec)), PairPurpose.MIGRATION);
+        lab.useSpec(
+                withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of(diskSpec)),
+                PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
     }
 
     private DiskSpec disk(DiskKind kind) throws IOException {
         if (kind != DiskKind.SHARED) {
-            return new DiskSpec("root", kind, Optional.empty(), kind.isCreatedByBelay() ? "raw" : "", 32);
+            return new DiskSpec(
+                    "root", kind, Optional.empty(), kind.isCreatedByBelay() ? "raw" : "", 32);
         }
         var image = lab.a.dir.resolve("shared.raw");
         try (var file = new RandomAccessFile(image.toFile(), "rw")) {
@@ -82,9 +85,16 @@ class RealMigrationTest {
 
     private void migrate(QemuLab from, int sourceEpoch, QemuLab to, int targetEpoch) {
         var timings = lab.sync(from, sourceEpoch, to, targetEpoch);
-        awaitResult(to.hypervisor().pairs().awaitLockstep(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
+        awaitResult(
+                to.hypervisor()
+                        .pairs()
+                        .awaitLockstep(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
         var sourceKilled = kill(from, sourceEpoch);
-        var resumeTimings = awaitResult(to.hypervisor().pairs().goSolo(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
+        var resumeTimings =
+                awaitResult(
+                        to.hypervisor()
+                                .pairs()
+                                .goSolo(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
         awaitResult(sourceKilled);
         printTimings(timings);
         printTimings(resumeTimings);
@@ -123,13 +133,17 @@ class RealMigrationTest {
             diskClient.awaitReplies(20);
             memoryClient.awaitReplies(20);
             System.out.println(
-                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             memoryClient.assertNoFailure();
             diskClient.assertNoFailure();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedRecords = lab.recordCount();
             // The client keeps writing meanwhile.
-            assertThat(storedRecords).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+            assertThat(storedRecords)
+                    .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
@@ -153,7 +167,9 @@ class RealMigrationTest {
 
     @Test
     void migratesGuestWithoutDisks() throws Exception {
-        lab.useSpec(withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of()), PairPurpose.MIGRATION);
+        lab.useSpec(
+                withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of()),
+                PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7)) {
             memoryClient.awaitReplies(20);
@@ -250,7 +266,11 @@ class RealMigrationTest {
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .sync(lab.runRight(1), lab.runRight(2), address, (_, _) -> {})))
+                                            .sync(
+                                                    lab.runRight(1),
+                                                    lab.runRight(2),
+                                                    address,
+                                                    (_, _) -> {})))
                     .as("the transfer has already finished")
                     .isEmpty();
             assertThat(lab.qmp(lab.a, 1).status()).isEqualTo("postmigrate");
@@ -280,7 +300,12 @@ class RealMigrationTest {
     void targetDoesNotResumeIncompleteMigration() throws Exception {
         startWithDisk(DiskKind.SHARED);
         awaitResult(prepareTarget(2));
-        assertThatThrownBy(() -> awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1))))
+        assertThatThrownBy(() ->
+                        awaitResult(
+                                lab.b
+                                        .hypervisor()
+                                        .pairs()
+                                        .goSolo(lab.runRight(2), lab.runRight(1))))
                 .hasMessageContaining("migration is incomplete");
         assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("inmigrate");
     }

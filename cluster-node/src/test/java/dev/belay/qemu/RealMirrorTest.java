@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
+import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
@@ -68,14 +68,22 @@ class RealMirrorTest {
     }
 
     /** Syncs a mirror and returns whether the sync was incremental. */
-    private boolean syncMirror(QemuLab primary, int primaryEpoch, QemuLab mirrorServer, int mirrorEpoch) {
+    private boolean syncMirror(
+            QemuLab primary, int primaryEpoch, QemuLab mirrorServer, int mirrorEpoch) {
         var startNanos = System.nanoTime();
         var timings = lab.sync(primary, primaryEpoch, mirrorServer, mirrorEpoch);
-        awaitResult(mirrorServer.hypervisor().pairs().awaitLockstep(lab.runRight(mirrorEpoch), lab.runRight(primaryEpoch)));
+        awaitResult(
+                mirrorServer
+                        .hypervisor()
+                        .pairs()
+                        .awaitLockstep(lab.runRight(mirrorEpoch), lab.runRight(primaryEpoch)));
         printElapsed("mirrored, " + timings, startNanos);
         // No bitmap may remain on the local block node, because it would not record the mirrored
         // writes.
-        assertThat(lab.qmp(primary, primaryEpoch).bitmaps("leg0L." + lab.runRight(primaryEpoch).epoch())).isEmpty();
+        assertThat(
+                        lab.qmp(primary, primaryEpoch)
+                                .bitmaps("leg0L." + lab.runRight(primaryEpoch).epoch()))
+                .isEmpty();
         return timings.getFirst().step().contains("KiB that had changed");
     }
 
@@ -88,7 +96,8 @@ class RealMirrorTest {
     }
 
     private static void printElapsed(String label, long startNanos) {
-        System.out.printf("measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
+        System.out.printf(
+                "measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
     }
 
     private void continueWithoutMirror(int mirrorEpoch, long lostAtNanos) {
@@ -165,7 +174,10 @@ class RealMirrorTest {
             diskClient.awaitReplies(20);
             assertStandalone();
             System.out.println(
-                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
 
             assertThat(syncMirror(lab.a, 1, lab.b, 4)).as("incremental sync").isTrue();
             diskClient.awaitReplies(20);
@@ -250,7 +262,8 @@ class RealMirrorTest {
     void standaloneGuestReceivesReadError() throws Exception {
         var spec = lab.spec();
         lab.useSpec(spec.withBoot(Optional.empty()));
-        awaitResult(lab.a.hypervisor().replicas().start(lab.runRight(1), lab.spec(), DiskHistory.NONE));
+        awaitResult(
+                lab.a.hypervisor().replicas().start(lab.runRight(1), lab.spec(), DiskHistory.NONE));
         Files.write(rootDiskFile(lab.a), new byte[] {1}, StandardOpenOption.WRITE);
         var qmp = lab.qmp(lab.a, 1);
         // Wait until the firmware reads the boot sector, because an earlier reset would make it
@@ -309,7 +322,9 @@ class RealMirrorTest {
 
     private void breakLocalDisk() {
         DiskFaultInjector.failAll(lab.storageQmp(lab.a, 1), 0, "write");
-        Awaitility.await().atMost(TIMEOUT).until(() -> lab.qmp(lab.a, 1).status().equals("io-error"));
+        Awaitility.await()
+                .atMost(TIMEOUT)
+                .until(() -> lab.qmp(lab.a, 1).status().equals("io-error"));
     }
 
     /**
@@ -335,7 +350,10 @@ class RealMirrorTest {
                                     lab.b
                                             .hypervisor()
                                             .replicas()
-                                            .start(lab.runRight(lastEpoch + 1), lab.spec(), DiskHistory.HAS_RUN)))
+                                            .start(
+                                                    lab.runRight(lastEpoch + 1),
+                                                    lab.spec(),
+                                                    DiskHistory.HAS_RUN)))
                     .hasMessageContaining("are incomplete");
             assertThat(syncMirror(lab.a, 1, lab.b, lastEpoch + 2)).as("incremental sync").isFalse();
             diskClient.awaitReplies(20);
@@ -431,7 +449,11 @@ class RealMirrorTest {
             for (var secondaryEpoch = 3; secondaryEpoch <= 5; secondaryEpoch++) {
                 var timings = lab.sync(lab.a, 1, lab.b, secondaryEpoch);
                 assertThat(timings.getFirst().step()).contains("KiB that had changed");
-                awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(secondaryEpoch), lab.runRight(1)));
+                awaitResult(
+                        lab.b
+                                .hypervisor()
+                                .pairs()
+                                .awaitLockstep(lab.runRight(secondaryEpoch), lab.runRight(1)));
                 diskClient.awaitReplies(10);
                 var epoch = lab.runRight(secondaryEpoch).epoch();
                 lab.qmp(lab.a, 1).run("stop");
@@ -439,7 +461,11 @@ class RealMirrorTest {
                 assertThat(dirtyInLockstep).isPositive();
                 lab.qemu(lab.b, secondaryEpoch).destroyForcibly();
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
-                awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(secondaryEpoch)));
+                awaitResult(
+                        lab.a
+                                .hypervisor()
+                                .pairs()
+                                .goSolo(lab.runRight(1), lab.runRight(secondaryEpoch)));
                 assertThat(dirtyBytes("leg0L.e1"))
                         .as("dirty bytes tracked during and after lockstep")
                         .isGreaterThanOrEqualTo(dirtyInLockstep);

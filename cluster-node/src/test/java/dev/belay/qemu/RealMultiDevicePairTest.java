@@ -40,7 +40,9 @@ class RealMultiDevicePairTest {
     @BeforeEach
     void openLab() throws IOException {
         lab = new PairLab();
-        lab.useSpec(withTwoOfEachDevice(lab.spec()).withLatencyBudgetMillis(Optional.of(LATENCY_BUDGET_MILLIS)));
+        lab.useSpec(
+                withTwoOfEachDevice(lab.spec())
+                        .withLatencyBudgetMillis(Optional.of(LATENCY_BUDGET_MILLIS)));
     }
 
     @AfterEach
@@ -63,7 +65,8 @@ class RealMultiDevicePairTest {
                                         + secondNicAddress()
                                         + "/24 sysctl.net.ipv4.conf.all.arp_ignore=1"))
                 .withDisks(List.of(PairLab.disk("root"), PairLab.disk("data")))
-                .withNics(List.of(nic, new NicSpec(nic.bridge(), SECOND_NIC_MAC, Optional.empty())));
+                .withNics(
+                        List.of(nic, new NicSpec(nic.bridge(), SECOND_NIC_MAC, Optional.empty())));
     }
 
     private String secondNicAddress() {
@@ -100,7 +103,8 @@ class RealMultiDevicePairTest {
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedRecords = lab.recordCount();
             // The client keeps writing meanwhile.
-            assertThat(storedRecords).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+            assertThat(storedRecords)
+                    .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
         var qmp = lab.qmp(lab.a, 3);
         assertThat(qmp.jobs()).isEmpty();
@@ -154,6 +158,9 @@ class RealMultiDevicePairTest {
 
     private void takeOver(QemuLab server, int survivorEpoch, int failedEpoch) throws Exception {
         RealPairTest.awaitEvent(server, ReplicaEvent.PeerLost.class);
-        awaitResult(server.hypervisor().pairs().goSolo(lab.runRight(survivorEpoch), lab.runRight(failedEpoch)));
+        awaitResult(
+                server.hypervisor()
+                        .pairs()
+                        .goSolo(lab.runRight(survivorEpoch), lab.runRight(failedEpoch)));
     }
 }

@@ -62,11 +62,13 @@ class RealPairConnectionsTest {
     @Test
     void newConnectionsSurviveRepeatedFailovers() throws Exception {
         lab.start(primary, epoch);
-        try (var serverSocket = new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
+        try (var serverSocket =
+                new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
             serverSocket.setSoTimeout(TIMEOUT_MILLIS);
             // Connect before lockstep starts. The guest's greeting on this port would differ
             // between the servers and trigger a checkpoint.
-            var controlConnection = track(IdleEchoConnection.connect(lab.guestAddress(), 9, TIMEOUT_MILLIS));
+            var controlConnection =
+                    track(IdleEchoConnection.connect(lab.guestAddress(), 9, TIMEOUT_MILLIS));
             controlConnection.readLine();
             for (var round = 1; round <= 2; round++) {
                 establishLockstep();
@@ -80,13 +82,19 @@ class RealPairConnectionsTest {
                 }
                 suspendPeriodicCheckpoints();
                 for (var i = 0; i < 6; i++) {
-                    var inbound = track(IdleEchoConnection.connect(lab.guestAddress(), 7, TIMEOUT_MILLIS));
+                    var inbound =
+                            track(
+                                    IdleEchoConnection.connect(
+                                            lab.guestAddress(), 7, TIMEOUT_MILLIS));
                     if (i % 2 == 0) {
                         inbound.verifyEcho();
                     }
                     Thread.sleep(CONNECT_INTERVAL_MILLIS);
                 }
-                var unusedOutbound = List.of(openFromGuest(controlConnection, serverSocket), openFromGuest(controlConnection, serverSocket));
+                var unusedOutbound =
+                        List.of(
+                                openFromGuest(controlConnection, serverSocket),
+                                openFromGuest(controlConnection, serverSocket));
                 failOver();
                 verifyAllConnections();
                 assertSurvivedOrReopened(serverSocket, unusedOutbound);
@@ -151,7 +159,10 @@ class RealPairConnectionsTest {
     }
 
     private void forceCheckpoint() {
-        awaitResult(primary.hypervisor().pairs().forceCheckpoint(lab.runRight(epoch), lab.runRight(epoch + 1)));
+        awaitResult(
+                primary.hypervisor()
+                        .pairs()
+                        .forceCheckpoint(lab.runRight(epoch), lab.runRight(epoch + 1)));
     }
 
     private static VmSpec withoutForcedSynCookies(VmSpec spec) {
@@ -178,8 +189,11 @@ class RealPairConnectionsTest {
     }
 
     /** Makes the guest open a connection to the test, without sending any data. */
-    private IdleEchoConnection openFromGuest(IdleEchoConnection controlConnection, ServerSocket serverSocket) throws IOException {
-        assertThat(controlConnection.request("!dial " + lab.a.hostAddress() + " " + serverSocket.getLocalPort()))
+    private IdleEchoConnection openFromGuest(
+            IdleEchoConnection controlConnection, ServerSocket serverSocket) throws IOException {
+        assertThat(
+                        controlConnection.request(
+                                "!dial " + lab.a.hostAddress() + " " + serverSocket.getLocalPort()))
                 .isEqualTo("dialed");
         return new IdleEchoConnection(serverSocket.accept(), TIMEOUT_MILLIS);
     }
@@ -190,7 +204,8 @@ class RealPairConnectionsTest {
      * be reset and reopened from the same ports, unless an unrelated checkpoint happened to
      * preserve them.
      */
-    private void assertSurvivedOrReopened(ServerSocket serverSocket, List<IdleEchoConnection> unusedOutbound) throws IOException {
+    private void assertSurvivedOrReopened(
+            ServerSocket serverSocket, List<IdleEchoConnection> unusedOutbound) throws IOException {
         var resetPorts = new ArrayList<Integer>();
         for (var connection : unusedOutbound) {
             try {
@@ -240,7 +255,8 @@ class RealPairConnectionsTest {
         var survivor = secondary();
         lab.qemu(primary, epoch).destroyForcibly();
         RealPairTest.awaitEvent(survivor, ReplicaEvent.PeerLost.class);
-        awaitResult(survivor.hypervisor().pairs().goSolo(lab.runRight(epoch + 1), lab.runRight(epoch)));
+        awaitResult(
+                survivor.hypervisor().pairs().goSolo(lab.runRight(epoch + 1), lab.runRight(epoch)));
         primary = survivor;
         epoch++;
     }

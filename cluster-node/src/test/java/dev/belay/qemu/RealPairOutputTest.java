@@ -4,8 +4,8 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.os.Tool;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.replica.ReplicaEvent;
@@ -113,14 +113,15 @@ class RealPairOutputTest {
     }
 
     private void awaitIpv6Reachable() throws InterruptedException {
-        for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos(); !lab.isReachableOverIpv6(NO_REPLY_TIMEOUT); ) {
+        for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+                !lab.isReachableOverIpv6(NO_REPLY_TIMEOUT); ) {
             assertThat(System.nanoTime()).isLessThan(deadlineNanos);
             Thread.sleep(20);
         }
     }
 
-    private static void setLevelAndAwaitFilterRule(QemuLab server, RunRight runRight, ProtectionLevel level)
-            throws InterruptedException {
+    private static void setLevelAndAwaitFilterRule(
+            QemuLab server, RunRight runRight, ProtectionLevel level) throws InterruptedException {
         server.hypervisor().pairs().setProtectionLevel(runRight, level);
         for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
                 !rules(server).contains("ether type != ");
@@ -141,7 +142,12 @@ class RealPairOutputTest {
     private static String rules(QemuLab server) {
         return Tool.run(
                         TIMEOUT,
-                        List.of("nft", "list", "table", "netdev", TapNames.of(server.settings).table()))
+                        List.of(
+                                "nft",
+                                "list",
+                                "table",
+                                "netdev",
+                                TapNames.of(server.settings).table()))
                 .output();
     }
 }

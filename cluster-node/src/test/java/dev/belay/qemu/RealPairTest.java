@@ -4,8 +4,8 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.decision.replica.CheckpointDelayPolicy;
 import dev.belay.model.PairPurpose;
@@ -14,9 +14,9 @@ import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
-import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairRole;
@@ -71,10 +71,12 @@ class RealPairTest {
     }
 
     private static void printTiming(String label, long startNanos) {
-        System.out.printf("measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
+        System.out.printf(
+                "measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
     }
 
-    static <T extends ReplicaEvent> T awaitEvent(QemuLab server, Class<T> type) throws InterruptedException {
+    static <T extends ReplicaEvent> T awaitEvent(QemuLab server, Class<T> type)
+            throws InterruptedException {
         return type.cast(awaitEvent(server, type::isInstance));
     }
 
@@ -126,7 +128,10 @@ class RealPairTest {
             memoryClient.awaitReplies(50);
             diskClient.awaitReplies(50);
             System.out.println(
-                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             // Until it takes over, the secondary holds two copies of the guest's memory. Both must
             // use huge pages.
             Awaitility.await()
@@ -142,13 +147,18 @@ class RealPairTest {
                     .atMost(TIMEOUT)
                     .until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
             printTiming("primary killed -> secondary ready", startNanos);
-            timings = awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            timings =
+                    awaitResult(
+                            lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
             printTiming("primary killed -> guest resumed", startNanos);
             printTiming("takeover", timings);
             memoryClient.awaitReplies(50);
             diskClient.awaitReplies(50);
             System.out.println(
-                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             assertStandalone(lab.b, 2);
             assertThat(lab.b.hypervisor().inspector().lockstepStatistics()).isEmpty();
 
@@ -156,36 +166,52 @@ class RealPairTest {
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             startNanos = System.nanoTime();
             lab.qemu(lab.a, 3).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
             printTiming("secondary killed -> PeerLost", startNanos);
-            timings = awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(3)));
+            timings =
+                    awaitResult(
+                            lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(3)));
             printTiming("secondary killed -> guest resumed", startNanos);
             printTiming("goSolo completed", timings);
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             assertStandalone(lab.b, 2);
 
             printTiming("third sync", lab.sync(lab.b, 2, lab.a, 4));
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             startNanos = System.nanoTime();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
             printTiming("primary paused -> Hung", startNanos);
-            timings = awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(4), lab.runRight(2)));
+            timings =
+                    awaitResult(
+                            lab.a.hypervisor().pairs().goSolo(lab.runRight(4), lab.runRight(2)));
             printTiming("primary paused -> guest resumed", startNanos);
             printTiming("takeover", timings);
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: "
+                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + " "
+                            + diskClient.getAndResetMaxLatencyMillis());
             assertStandalone(lab.a, 4);
             awaitResult(
                     lab.b
@@ -247,14 +273,16 @@ class RealPairTest {
                 assertThatThrownBy(() -> awaitResult(sync))
                         .isInstanceOf(HypervisorException.class)
                         .satisfies(e ->
-                                System.out.println("measured: " + killPoint + ": " + e.getMessage()))
+                                System.out.println(
+                                        "measured: " + killPoint + ": " + e.getMessage()))
                         .hasMessageContaining("keeps running standalone");
                 printTiming("failed sync", startNanos);
                 assertStandalone(lab.a, 1);
                 diskClient.awaitReplies(10);
                 epoch++;
             }
-            System.out.println("measured: max latency in ms: " + diskClient.getAndResetMaxLatencyMillis());
+            System.out.println(
+                    "measured: max latency in ms: " + diskClient.getAndResetMaxLatencyMillis());
             lab.sync(lab.a, 1, lab.b, epoch);
             diskClient.awaitReplies(10);
             // The primary can also leave lockstep while the secondary is healthy.
@@ -284,7 +312,12 @@ class RealPairTest {
                         .pairs()
                         .awaitLockstep(lab.runRight(2), lab.runRight(1))
                         .toCompletableFuture();
-        assertThatThrownBy(() -> awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1))))
+        assertThatThrownBy(() ->
+                        awaitResult(
+                                lab.b
+                                        .hypervisor()
+                                        .pairs()
+                                        .goSolo(lab.runRight(2), lab.runRight(1))))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("never in lockstep");
         assertThat(lockstepReached).isNotDone();
@@ -348,7 +381,8 @@ class RealPairTest {
                                             lab.spec(),
                                             DiskHistory.HAS_RUN));
             var oldHypervisor = lab.a.hypervisor();
-            oldHypervisor.pairs()
+            oldHypervisor
+                    .pairs()
                     .sync(
                             lab.runRight(1),
                             lab.runRight(2),
@@ -380,7 +414,11 @@ class RealPairTest {
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .sync(lab.runRight(1), lab.runRight(2), address, (_, _) -> {})))
+                                            .sync(
+                                                    lab.runRight(1),
+                                                    lab.runRight(2),
+                                                    address,
+                                                    (_, _) -> {})))
                     .hasMessageContaining("already ended");
         }
     }
@@ -475,7 +513,8 @@ class RealPairTest {
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(1)));
             diskClient.awaitReplies(10);
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            assertThat(lab.recordCount()).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+            assertThat(lab.recordCount())
+                    .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
@@ -521,7 +560,9 @@ class RealPairTest {
             // The stalled disk keeps the secondary from merging its overlays.
             killPrimaryWithStalledSecondaryDisk();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-            Awaitility.await().atMost(TIMEOUT).until(() -> readOverlayMarker().contains("OVERLAID"));
+            Awaitility.await()
+                    .atMost(TIMEOUT)
+                    .until(() -> readOverlayMarker().contains("OVERLAID"));
             acknowledgedWrites = diskClient.lastSequenceNumber();
             lab.qemu(lab.b, 2).destroyForcibly();
         }
@@ -549,10 +590,13 @@ class RealPairTest {
             }
             // The guest is writing again, so the marker that would make the next start merge the
             // overlays must be gone.
-            var markerExists = lab.b.settings.disksDir().resolve("legs/web/mark.json").toFile().exists();
+            var markerExists =
+                    lab.b.settings.disksDir().resolve("legs/web/mark.json").toFile().exists();
             System.out.println(
                     "measured: guest replies again, "
-                            + (takeover.toCompletableFuture().isDone() ? "goSolo completed" : "goSolo still running"));
+                            + (takeover.toCompletableFuture().isDone()
+                                    ? "goSolo completed"
+                                    : "goSolo still running"));
             assertThat(markerExists).isFalse();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
             acknowledgedWrites = diskClient.lastSequenceNumber();
@@ -584,8 +628,12 @@ class RealPairTest {
             Thread.sleep(3000);
             assertThat(takeover).isNotDone();
             assertThat(diskClient.replyCount()).isBetween(initialCount, initialCount + 1);
-            assertThat(niceValue(lab.qemu(lab.b, 2))).as("QEMU's priority is raised during the takeover").isNegative();
-            assertThat(niceValue(storageDaemon)).as("the storage daemon's priority is raised too").isNegative();
+            assertThat(niceValue(lab.qemu(lab.b, 2)))
+                    .as("QEMU's priority is raised during the takeover")
+                    .isNegative();
+            assertThat(niceValue(storageDaemon))
+                    .as("the storage daemon's priority is raised too")
+                    .isNegative();
             PairLab.signal(storageDaemon, "CONT");
             printTiming("takeover on a disk that stalled for 3 s", awaitResult(takeover));
             diskClient.awaitReplies(10);
@@ -593,7 +641,8 @@ class RealPairTest {
             assertThat(niceValue(lab.qemu(lab.b, 2))).isZero();
             assertThat(niceValue(storageDaemon)).isZero();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            assertThat(lab.recordCount()).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+            assertThat(lab.recordCount())
+                    .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
@@ -607,9 +656,15 @@ class RealPairTest {
                 var qmp = lab.qmp(lab.b, 2);
                 Awaitility.await()
                         .atMost(TIMEOUT)
-                        .until(() -> PairQmp.areOverlaysMerged(qmp.nodes(), 0) && readOverlayMarker().isEmpty());
+                        .until(() ->
+                                PairQmp.areOverlaysMerged(qmp.nodes(), 0)
+                                        && readOverlayMarker().isEmpty());
                 assertThatThrownBy(() ->
-                                awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1))))
+                                awaitResult(
+                                        lab.b
+                                                .hypervisor()
+                                                .pairs()
+                                                .goSolo(lab.runRight(2), lab.runRight(1))))
                         .hasMessageContaining(lab.a.bridge);
                 assertThat(qmp.status()).isEqualTo("paused");
             }
@@ -618,7 +673,8 @@ class RealPairTest {
             assertStandalone(lab.b, 2);
             assertThat(readOverlayMarker()).isEmpty();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            assertThat(lab.recordCount()).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+            assertThat(lab.recordCount())
+                    .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
@@ -635,7 +691,8 @@ class RealPairTest {
     void diskFailureDuringTakeoverLosesNoData() throws Exception {
         long acknowledgedWrites;
         try (var diskClient = startWritingInLockstep()) {
-            assertThat(blockNodesThatIgnoreFlushes()).containsExactlyInAnyOrder("active0-file", "hidden0-file");
+            assertThat(blockNodesThatIgnoreFlushes())
+                    .containsExactlyInAnyOrder("active0-file", "hidden0-file");
             PairLab.signal(lab.qemu(lab.a, 1), "STOP");
             lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
             lab.qemu(lab.a, 1).destroyForcibly();
@@ -651,14 +708,17 @@ class RealPairTest {
                     .until(() -> lab.qmp(lab.b, 2).status(), status -> !status.equals("paused"));
             assertThat(takeover).isNotDone();
             assertThat(readOverlayMarker()).contains("OVERLAID");
-            assertThat(blockNodesThatIgnoreFlushes()).as("overlays must be flushed once the guest depends on them").isEmpty();
+            assertThat(blockNodesThatIgnoreFlushes())
+                    .as("overlays must be flushed once the guest depends on them")
+                    .isEmpty();
             acknowledgedWrites = diskClient.lastSequenceNumber();
             awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
                             .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
-            assertThatThrownBy(() -> awaitResult(takeover)).hasMessageContaining("writes are preserved");
+            assertThatThrownBy(() -> awaitResult(takeover))
+                    .hasMessageContaining("writes are preserved");
         }
         lab.start(lab.b, 3);
         assertThat(lab.recordCount()).isGreaterThanOrEqualTo(acknowledgedWrites);
@@ -674,7 +734,8 @@ class RealPairTest {
     }
 
     private static int niceValue(ProcessHandle process) {
-        var result = Tool.run(TIMEOUT, List.of("ps", "-o", "ni=", "-p", Long.toString(process.pid())));
+        var result =
+                Tool.run(TIMEOUT, List.of("ps", "-o", "ni=", "-p", Long.toString(process.pid())));
         return Integer.parseInt(result.output().strip());
     }
 
@@ -691,7 +752,8 @@ class RealPairTest {
                 new PairLab(
                         PairSettings.of(
                                 defaults.checkpointDelay(),
-                                new CheckpointDelayPolicy.Bounds(minDelay, minDelay.multipliedBy(2)),
+                                new CheckpointDelayPolicy.Bounds(
+                                        minDelay, minDelay.multipliedBy(2)),
                                 defaults.latencyBudget(),
                                 defaults.mirrorTimeout(),
                                 defaults.selfTestResultsDir()));
@@ -715,7 +777,8 @@ class RealPairTest {
                         .noneMatch(statistics ->
                                 statistics.checkpoints() > 0
                                         && statistics.sentBytes().isPresent()
-                                        && statistics.bytesPerCheckpoint()
+                                        && statistics
+                                                .bytesPerCheckpoint()
                                                 .filter(bytes -> bytes > 0)
                                                 .isPresent());
                 Thread.sleep(50)) {
@@ -737,7 +800,8 @@ class RealPairTest {
         printTiming("secondary confirmed lockstep", startNanos);
         var files = ReplicaFiles.of(lab.b.settings.runDir(), runRight.vm(), runRight.epoch());
         assertThat(PairState.read(files).orElseThrow().isLockstep()).isTrue();
-        assertThat(new DiskCopyFiles(lab.b.settings).isSyncing(runRight.vm(), runRight.epoch())).isFalse();
+        assertThat(new DiskCopyFiles(lab.b.settings).isSyncing(runRight.vm(), runRight.epoch()))
+                .isFalse();
     }
 
     @Test
@@ -778,7 +842,9 @@ class RealPairTest {
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
             printTiming("secondary paused -> Hung", startNanos);
-            var timings = awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            var timings =
+                    awaitResult(
+                            lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
             printTiming("goSolo with a hung secondary", timings);
             memoryClient.awaitReplies(10);
             diskClient.awaitReplies(10);

@@ -8,9 +8,9 @@ import dev.belay.model.PairPurpose;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
-import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replication.PairCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,7 +52,8 @@ class RealPowerCutTest {
                             .peerFlushInterval(Duration.ofMillis(150))
                             .build());
 
-    private final List<SimulatedDrive> drives = List.of(SimulatedDrive.mountFor(lab.a), SimulatedDrive.mountFor(lab.b));
+    private final List<SimulatedDrive> drives =
+            List.of(SimulatedDrive.mountFor(lab.a), SimulatedDrive.mountFor(lab.b));
     private final Random random = new Random(48);
     private QemuLab primary = lab.a;
     private int primaryEpoch = 1;
@@ -70,8 +71,7 @@ class RealPowerCutTest {
     }
 
     private void startPair(PairPurpose purpose, boolean fastPath) throws Exception {
-        lab.useDataDisk(
-                PairLab.disk("data").withSizeMiB(DATA_MIB).withFastPath(fastPath), purpose);
+        lab.useDataDisk(PairLab.disk("data").withSizeMiB(DATA_MIB).withFastPath(fastPath), purpose);
         boot();
         lab.establishPair(primary, primaryEpoch, peer(), peerEpoch);
     }
@@ -95,20 +95,28 @@ class RealPowerCutTest {
         var metadataFile = PairLab.diskFile(server, "base.json");
         if (Files.exists(metadataFile)) {
             Files.writeString(
-                    metadataFile, Files.readString(metadataFile).replace(HostBoot.currentId(), "an earlier boot"));
+                    metadataFile,
+                    Files.readString(metadataFile)
+                            .replace(HostBoot.currentId(), "an earlier boot"));
         }
     }
 
     private void resyncPeer() {
-        awaitResult(primary.hypervisor().pairs().goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
-        assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch)).contains("KiB that had changed");
+        awaitResult(
+                primary.hypervisor()
+                        .pairs()
+                        .goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
+        assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch))
+                .contains("KiB that had changed");
     }
 
     private boolean areCopiesIdentical() throws IOException {
         lab.runInGuest(
                 "killall -STOP dd; sync; until grep -q '^ *0 *0$' /sys/block/vdb/inflight && ! ps -o stat,comm | grep -q '^[^T].* dd$'; do killall -STOP dd; done");
         boolean areIdentical =
-                Files.mismatch(PairLab.diskFile(lab.a, "data.raw"), PairLab.diskFile(lab.b, "data.raw"))
+                Files.mismatch(
+                                PairLab.diskFile(lab.a, "data.raw"),
+                                PairLab.diskFile(lab.b, "data.raw"))
                         < 0;
         lab.runInGuest("killall -CONT dd");
         return areIdentical;
@@ -116,8 +124,8 @@ class RealPowerCutTest {
 
     @ParameterizedTest
     @CsvSource({"MIRROR,false,8", "MIRROR,true,8", "LOCKSTEP,false,2"})
-    void resyncsIncrementallyAfterPeerLosesPower(PairPurpose purpose, boolean fastPath, int powerCuts)
-            throws Exception {
+    void resyncsIncrementallyAfterPeerLosesPower(
+            PairPurpose purpose, boolean fastPath, int powerCuts) throws Exception {
         startPair(purpose, fastPath);
         for (int cut = 1; cut <= powerCuts * REPETITIONS; cut++) {
             cutPower(peer(), peerEpoch);
@@ -138,7 +146,8 @@ class RealPowerCutTest {
             lab.start(primary, primaryEpoch);
             // Start the writers only after the comparison, or they would overwrite the differences
             // caused by the cut.
-            assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch)).startsWith("compared the disks");
+            assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch))
+                    .startsWith("compared the disks");
             assertThat(
                             Files.mismatch(
                                     PairLab.diskFile(lab.a, "data.raw"),
@@ -174,8 +183,12 @@ class RealPowerCutTest {
                     StandardOpenOption.SYNC);
         }
 
-        awaitResult(primary.hypervisor().pairs().goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
-        assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch)).startsWith("compared the disks");
+        awaitResult(
+                primary.hypervisor()
+                        .pairs()
+                        .goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
+        assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch))
+                .startsWith("compared the disks");
         assertThat(areCopiesIdentical()).isTrue();
     }
 
@@ -195,11 +208,14 @@ class RealPowerCutTest {
                     .forEach(name ->
                             qmp.run(
                                     "block-dirty-bitmap-clear",
-                                    QmpClient.arguments().put("node", mirroringBlockNode()).put("name", name)));
+                                    QmpClient.arguments()
+                                            .put("node", mirroringBlockNode())
+                                            .put("name", name)));
             resyncPeer();
         }
         assertThat(powerCuts).isPositive();
-        System.out.println("measured: without the bitmaps, the copies differ after cut " + powerCuts);
+        System.out.println(
+                "measured: without the bitmaps, the copies differ after cut " + powerCuts);
     }
 
     @Test
@@ -209,7 +225,8 @@ class RealPowerCutTest {
         qmp.run(
                 "block-dirty-bitmap-remove",
                 QmpClient.arguments().put("node", mirroringBlockNode()).put("name", "recent1"));
-        await().atMost(Duration.ofMinutes(1)).until(() -> qmp.bitmaps(mirroringBlockNode()).size() == 2);
+        await().atMost(Duration.ofMinutes(1))
+                .until(() -> qmp.bitmaps(mirroringBlockNode()).size() == 2);
         cutPower(peer(), peerEpoch);
         resyncPeer();
         assertThat(areCopiesIdentical()).isTrue();
@@ -234,7 +251,10 @@ class RealPowerCutTest {
         lab.runInGuest("dd if=/dev/urandom of=/dev/vdb bs=4k count=1 oflag=direct");
 
         await().during(Duration.ofSeconds(2))
-                .until(() -> !lab.qmp(primary, primaryEpoch).dirtyBytes(mirroringBlockNode()).containsValue(0L));
+                .until(() ->
+                        !lab.qmp(primary, primaryEpoch)
+                                .dirtyBytes(mirroringBlockNode())
+                                .containsValue(0L));
     }
 
     private void removeFlushCounter() {
@@ -250,7 +270,10 @@ class RealPowerCutTest {
                 .atMost(Duration.ofMinutes(1))
                 .untilAsserted(() -> {
                     lab.runInGuest("killall -STOP dd");
-                    assertThat(lab.qmp(primary, primaryEpoch).dirtyBytes(mirroringBlockNode()).values())
+                    assertThat(
+                                    lab.qmp(primary, primaryEpoch)
+                                            .dirtyBytes(mirroringBlockNode())
+                                            .values())
                             .containsExactly(0L, 0L);
                 });
     }

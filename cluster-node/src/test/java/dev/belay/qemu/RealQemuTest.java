@@ -9,14 +9,14 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Tool;
-import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
@@ -82,7 +82,8 @@ class RealQemuTest {
         return process(vm, epoch, ReplicaFiles.Role.QEMU, false);
     }
 
-    private ProcessHandle process(String vm, int epoch, ReplicaFiles.Role role, boolean selectWatchdog)
+    private ProcessHandle process(
+            String vm, int epoch, ReplicaFiles.Role role, boolean selectWatchdog)
             throws IOException {
         var runRight = lab.runRight(vm, epoch);
         var files = ReplicaFiles.of(lab.settings.runDir(), runRight.vm(), runRight.epoch());
@@ -90,7 +91,10 @@ class RealQemuTest {
         var watchedProcess =
                 (role == ReplicaFiles.Role.QEMU ? manifest.qemu() : manifest.storage())
                         .orElseThrow();
-        return ProcessHandle.of((selectWatchdog ? watchedProcess.watchdog() : watchedProcess.program()).pid()).orElseThrow();
+        return ProcessHandle.of(
+                        (selectWatchdog ? watchedProcess.watchdog() : watchedProcess.program())
+                                .pid())
+                .orElseThrow();
     }
 
     private void startGuest(String vm, DiskSpec... disks) throws InterruptedException {
@@ -110,7 +114,8 @@ class RealQemuTest {
     }
 
     private static void printElapsed(String label, long startNanos) {
-        System.out.printf("measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
+        System.out.printf(
+                "measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
     }
 
     /**
@@ -127,10 +132,12 @@ class RealQemuTest {
                         .serialLog();
         var procDir = Path.of("/proc/" + qemu("web", 1).pid());
         try (var descriptors = Files.list(procDir.resolve("fd"))) {
-            var serialDescriptor = descriptors.filter(file -> serialLog.equals(linkTarget(file))).findFirst();
+            var serialDescriptor =
+                    descriptors.filter(file -> serialLog.equals(linkTarget(file))).findFirst();
             var fdInfo =
                     Files.readString(
-                            procDir.resolve("fdinfo").resolve(serialDescriptor.orElseThrow().getFileName()));
+                            procDir.resolve("fdinfo")
+                                    .resolve(serialDescriptor.orElseThrow().getFileName()));
             assertThat(fdInfo).containsPattern("flags:\\s+\\d*[2367]\\d{3}\n");
         }
     }
@@ -197,7 +204,10 @@ class RealQemuTest {
         awaitResult(
                 hypervisor()
                         .replicas()
-                        .start(lab.runRight("web", 2), lab.spec("web", 1, List.of()), DiskHistory.NONE));
+                        .start(
+                                lab.runRight("web", 2),
+                                lab.spec("web", 1, List.of()),
+                                DiskHistory.NONE));
         assertThat(oldQemu.isAlive()).isFalse();
         assertThatThrownBy(() ->
                         awaitResult(
@@ -336,7 +346,8 @@ class RealQemuTest {
         var daemonProcDir =
                 Path.of("/proc", "" + process("web", 1, ReplicaFiles.Role.STORAGE, false).pid());
         lab.stopRenewing();
-        await().atMost(TIMEOUT).until(() -> Files.readString(daemonProcDir.resolve("stat")).contains(") T "));
+        await().atMost(TIMEOUT)
+                .until(() -> Files.readString(daemonProcDir.resolve("stat")).contains(") T "));
 
         lab.reopen();
         assertThat(awaitResult(hypervisor().replicas().reattach())).hasSize(1);
@@ -374,11 +385,13 @@ class RealQemuTest {
         startGuest("web", EMPTY_DISK);
         var runRight = lab.runRight("web", 1);
         var startNanos = System.nanoTime();
-        awaitResult(hypervisor().replicas().stop(runRight.vm(), runRight.epoch(), StopMode.SHUTDOWN));
+        awaitResult(
+                hypervisor().replicas().stop(runRight.vm(), runRight.epoch(), StopMode.SHUTDOWN));
         printElapsed("stop(SHUTDOWN)", startNanos);
         assertThat(lab.nextEvent(TIMEOUT))
                 .isEqualTo(
-                        new ReplicaEvent.Exited(runRight, Cause.POWERED_OFF, "the guest powered off"));
+                        new ReplicaEvent.Exited(
+                                runRight, Cause.POWERED_OFF, "the guest powered off"));
         assertThat(lab.events).isEmpty();
     }
 
@@ -387,7 +400,8 @@ class RealQemuTest {
         startGuest("web");
         var qmp = Objects.requireNonNull(hypervisor().qmp(lab.runRight("web", 1)));
         awaitResult(qmp.execute("inject-nmi", TIMEOUT));
-        assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(new ReplicaEvent.Panicked(lab.runRight("web", 1)));
+        assertThat(lab.nextEvent(TIMEOUT))
+                .isEqualTo(new ReplicaEvent.Panicked(lab.runRight("web", 1)));
     }
 
     @Test
@@ -425,7 +439,8 @@ class RealQemuTest {
                                     lab.spec("web", 1, List.of(disk)),
                                     DiskHistory.NONE));
             var conflictingStart =
-                    otherServer.hypervisor()
+                    otherServer
+                            .hypervisor()
                             .replicas()
                             .start(
                                     otherServer.runRight("web", 2),
@@ -443,7 +458,8 @@ class RealQemuTest {
                                     lab.runRight("web", 1).epoch(),
                                     StopMode.KILL));
             awaitResult(
-                    otherServer.hypervisor()
+                    otherServer
+                            .hypervisor()
                             .replicas()
                             .start(
                                     otherServer.runRight("web", 3),
@@ -461,7 +477,10 @@ class RealQemuTest {
         awaitResult(
                 hypervisor()
                         .replicas()
-                        .start(lab.runRight("db", 1), lab.spec("db", 2, List.of(disk)), DiskHistory.NONE));
+                        .start(
+                                lab.runRight("db", 1),
+                                lab.spec("db", 2, List.of(disk)),
+                                DiskHistory.NONE));
 
         var writableDisk = new DiskSpec("data", DiskKind.SHARED, path, "raw", 0);
         var conflictingStart =
@@ -490,7 +509,8 @@ class RealQemuTest {
                                     lab.spec("web", 1, List.of(disk)),
                                     DiskHistory.NONE));
             var pendingStart =
-                    otherServer.hypervisor()
+                    otherServer
+                            .hypervisor()
                             .replicas()
                             .start(
                                     otherServer.runRight("web", 2),

@@ -66,7 +66,8 @@ class RealRetentionTest {
                             .replicas()
                             .start(runRight, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
             var parameters =
-                    new BackupParameters(dir.resolve("web-2").toString(), TestBackups.SPEC, 1, Set.of());
+                    new BackupParameters(
+                            dir.resolve("web-2").toString(), TestBackups.SPEC, 1, Set.of());
             var backup =
                     awaitResult(
                             inspector.backUp(

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.Tool;
 import dev.belay.os.Await;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.XenHost;
 import dev.belay.qemu.libvirt.Virsh;
 import dev.belay.qemu.network.TapNames;
@@ -183,7 +183,8 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
 
     private void guestShutsDownOnRequest() throws Exception {
         boot(5, "3");
-        assertThat(awaitResult(replicas().stop(spec.name(), new Epoch(5), StopMode.SHUTDOWN))).isEmpty();
+        assertThat(awaitResult(replicas().stop(spec.name(), new Epoch(5), StopMode.SHUTDOWN)))
+                .isEmpty();
         assertThat(assertExitedOnce(5).detail()).contains("powered off");
     }
 

@@ -26,6 +26,7 @@ final class SequenceCheckingClient implements AutoCloseable {
 
     /**
      * Connects and starts sending.
+     *
      * @param port 7 for a counter in the guest's memory, or 8 for a counter on its disk
      */
     SequenceCheckingClient(String host, int port) throws IOException {
@@ -45,7 +46,8 @@ final class SequenceCheckingClient implements AutoCloseable {
                 var sentNanos = System.nanoTime();
                 socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
                 var reply = reader.readLine();
-                maxLatencyMillis = Math.max(maxLatencyMillis, (System.nanoTime() - sentNanos) / 1_000_000);
+                maxLatencyMillis =
+                        Math.max(maxLatencyMillis, (System.nanoTime() - sentNanos) / 1_000_000);
                 if (reply == null) {
                     throw new IOException("the guest closed the connection");
                 }
@@ -53,9 +55,15 @@ final class SequenceCheckingClient implements AutoCloseable {
                 if (replyCount == 0) {
                     firstSequenceNumber = number;
                 }
-                if (number != firstSequenceNumber + replyCount || (port == 7 && !reply.endsWith(" " + line))) {
+                if (number != firstSequenceNumber + replyCount
+                        || (port == 7 && !reply.endsWith(" " + line))) {
                     throw new IOException(
-                            "expected " + (firstSequenceNumber + replyCount) + " " + line + " but got " + reply);
+                            "expected "
+                                    + (firstSequenceNumber + replyCount)
+                                    + " "
+                                    + line
+                                    + " but got "
+                                    + reply);
                 }
                 replyCount++;
                 Thread.sleep(REQUEST_INTERVAL_MILLIS);

@@ -67,12 +67,20 @@ final class VlanNetwork implements AutoCloseable {
                         LOCAL_SERVER,
                         announceGuests,
                         Thread.ofPlatform().daemon().factory());
-        remoteUplinks = uplinks(new TapNames("ther"), REMOTE_SERVER, () -> {}, new NamespaceThreadFactory("there"));
+        remoteUplinks =
+                uplinks(
+                        new TapNames("ther"),
+                        REMOTE_SERVER,
+                        () -> {},
+                        new NamespaceThreadFactory("there"));
         failover = new UplinkFailover(bridge, LOCAL_SERVER, REMOTE_SERVER, 1);
     }
 
     private KernelUplinks uplinks(
-            TapNames tapNames, ServerName serverName, Runnable announceGuests, ThreadFactory threadFactory) {
+            TapNames tapNames,
+            ServerName serverName,
+            Runnable announceGuests,
+            ThreadFactory threadFactory) {
         return new KernelUplinks(
                 new KernelUplinks.Settings(
                         tapNames,

@@ -7,8 +7,8 @@ import dev.belay.config.NodeSettings;
 import dev.belay.feature.membership.JoinPort;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
-import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tls.ClientTls;
+import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tunnel.TunnelPlan;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -46,7 +46,8 @@ class JoinCommandTest {
     @BeforeEach
     void setUp() throws IOException {
         cluster.initMembership();
-        var certificate = SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
+        var certificate =
+                SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         fingerprint = certificate.fingerprint().toString();
         port =
                 JoinPort.open(system, "127.0.0.1", 0, cluster.membershipResource(), certificate)
@@ -74,7 +75,8 @@ class JoinCommandTest {
         assertThat(settings.nodeDirectory().nodes())
                 .extracting(member -> member.name().value() + " " + member.address())
                 .containsExactly("alpha 10.0.0.11", "bravo 10.0.0.12");
-        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "10.0.0.12")).isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "10.0.0.12"))
+                .isOne();
         assertThat(output.toString()).contains("already node bravo");
     }
 
@@ -84,10 +86,25 @@ class JoinCommandTest {
         var token = issueToken();
         var tokenWithoutFingerprint = token.substring(0, token.indexOf('.'));
 
-        assertThat(join(bravoConfig, tokenWithoutFingerprint + ".0ther", "--name", "bravo", "--address", "10.0.0.12"))
+        assertThat(
+                        join(
+                                bravoConfig,
+                                tokenWithoutFingerprint + ".0ther",
+                                "--name",
+                                "bravo",
+                                "--address",
+                                "10.0.0.12"))
                 .isOne();
         assertThat(output.toString()).contains("did not issue this token");
-        assertThat(join(bravoConfig, tokenWithoutFingerprint, "--name", "bravo", "--address", "10.0.0.12")).isOne();
+        assertThat(
+                        join(
+                                bravoConfig,
+                                tokenWithoutFingerprint,
+                                "--name",
+                                "bravo",
+                                "--address",
+                                "10.0.0.12"))
+                .isOne();
         assertThat(output.toString()).contains("incomplete");
         assertThat(join(bravoConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
     }
@@ -120,10 +137,14 @@ class JoinCommandTest {
                                 "10.0.0.12"))
                 .isOne();
         assertThat(output.toString()).contains("does not belong", "belay server add");
-        assertThat(join(bravoConfig, issueToken(), "--name", "alpha", "--address", "10.0.0.12")).isOne();
-        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "10.0.0.11")).isOne();
-        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "127.0.0.1")).isOne();
-        assertThat(join(bravoConfig, issueToken(), "--name", "Bravo!", "--address", "10.0.0.12")).isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "alpha", "--address", "10.0.0.12"))
+                .isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "10.0.0.11"))
+                .isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "127.0.0.1"))
+                .isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "Bravo!", "--address", "10.0.0.12"))
+                .isOne();
 
         assertThat(directory.resolve("bravo/cluster.json")).doesNotExist();
         assertThat(cluster.state(Singletons.MEMBERS).nodes()).hasSize(1);
@@ -156,7 +177,8 @@ class JoinCommandTest {
                                 "--address",
                                 "10.0.0.14"))
                 .isOne();
-        assertThat(join(deltaConfig, issueToken(), "--name", "delta", "--address", "10.0.0.14")).isOne();
+        assertThat(join(deltaConfig, issueToken(), "--name", "delta", "--address", "10.0.0.14"))
+                .isOne();
         assertThat(output.toString()).contains("already node delta", "1-node");
     }
 
@@ -165,7 +187,15 @@ class JoinCommandTest {
         var bravoConfig = writeConfig("bravo");
         var wrongAddress = "203.0.113.112";
 
-        assertThat(run(new InitCommand(), bravoConfig, "--name", "bravo", "--address", wrongAddress)).isOne();
+        assertThat(
+                        run(
+                                new InitCommand(),
+                                bravoConfig,
+                                "--name",
+                                "bravo",
+                                "--address",
+                                wrongAddress))
+                .isOne();
         assertThat(
                         run(
                                 new JoinCommand(),

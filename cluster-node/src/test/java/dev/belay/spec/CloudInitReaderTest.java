@@ -7,8 +7,8 @@ import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.feature.vm.AddressConflicts;
 import dev.belay.http.Caller;
 import dev.belay.http.Json;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -171,7 +171,8 @@ class CloudInitReaderTest {
                                                     "version: 2\nethernets: {e: {addresses: ['fd00::7/64'], dhcp4: %s}}"
                                                             .formatted(dhcp))))
                             .spec();
-            assertThat(VmLevels.ipv6OnlyWarning(spec.atLevel(ProtectionLevel.SYSTEM)).isEmpty()).isEqualTo(dhcp);
+            assertThat(VmLevels.ipv6OnlyWarning(spec.atLevel(ProtectionLevel.SYSTEM)).isEmpty())
+                    .isEqualTo(dhcp);
         }
     }
 
@@ -179,7 +180,9 @@ class CloudInitReaderTest {
     void warnsAboutStaticAddressThatIsInvalidForItsSubnet() {
         var gateway = Optional.of("192.0.2.1");
         for (var validAddress : List.of("192.0.2.7/24", "192.0.2.255/23", "198.51.100.7/32")) {
-            assertThat(CloudInitReader.subnetWarnings(validAddress, gateway)).as(validAddress).isEmpty();
+            assertThat(CloudInitReader.subnetWarnings(validAddress, gateway))
+                    .as(validAddress)
+                    .isEmpty();
         }
         for (var invalidAddress : List.of("192.0.2.0/24", "192.0.2.255/24", "192.0.2.130/25")) {
             assertThat(CloudInitReader.subnetWarnings(invalidAddress, gateway))

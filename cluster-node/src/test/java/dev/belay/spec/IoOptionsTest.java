@@ -46,8 +46,11 @@ class IoOptionsTest {
                 .contains("not allowed for an ephemeral disk", "requires model: virtio");
         Map.of("fastPath", spec(", 'fastPath': true", ""), "vhost", spec("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
-                    assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT))).isEmpty();
-                    assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.SYSTEM)).orElseThrow())
+                    assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT)))
+                            .isEmpty();
+                    assertThat(
+                                    VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.SYSTEM))
+                                            .orElseThrow())
                             .contains(option);
                 });
     }

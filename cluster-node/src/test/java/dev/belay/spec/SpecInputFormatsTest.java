@@ -9,9 +9,9 @@ import dev.belay.http.TestNode;
 import dev.belay.input.DocumentParser.Syntax;
 import dev.belay.input.TextDecoder;
 import dev.belay.input.TextDecoder.UnreadableInputException;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.FieldError;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecParser.InvalidFields;
 import dev.belay.spec.SpecParser.Malformed;
@@ -130,7 +130,8 @@ class SpecInputFormatsTest {
     @ParameterizedTest
     @ValueSource(strings = {"on", "no", "yes", "true", "y", "off"})
     void acceptsYamlBooleanLiteralsAsNames(String name) {
-        assertThat(parseSpec(YAML.replace("web", name), Syntax.YAML).name()).isEqualTo(new VmName(name));
+        assertThat(parseSpec(YAML.replace("web", name), Syntax.YAML).name())
+                .isEqualTo(new VmName(name));
     }
 
     @Test
@@ -189,7 +190,8 @@ class SpecInputFormatsTest {
 
         assertThat(SpecParser.parse(text, Syntax.YAML))
                 .isInstanceOfSatisfying(
-                        Malformed.class, malformed -> assertThat(malformed.reason()).contains(expectedMessage));
+                        Malformed.class,
+                        malformed -> assertThat(malformed.reason()).contains(expectedMessage));
     }
 
     @Test
@@ -264,7 +266,8 @@ class SpecInputFormatsTest {
 
             var createdSpec = node.cluster.vms().getFirst().vm().spec();
             assertThat(parseSpec(vmJson, Syntax.JSON)).isEqualTo(createdSpec);
-            assertThat(SpecParser.parse(listJson, Syntax.JSON)).isEqualTo(new ParsedList(List.of(createdSpec)));
+            assertThat(SpecParser.parse(listJson, Syntax.JSON))
+                    .isEqualTo(new ParsedList(List.of(createdSpec)));
         }
     }
 
@@ -273,7 +276,8 @@ class SpecInputFormatsTest {
         var secondYaml = YAML.replace("web", "db");
         var expected = new ParsedList(List.of(SPEC, parseSpec(secondYaml, Syntax.YAML)));
 
-        assertThat(SpecParser.parse(YAML + "---\n" + secondYaml + "---\n", Syntax.YAML)).isEqualTo(expected);
+        assertThat(SpecParser.parse(YAML + "---\n" + secondYaml + "---\n", Syntax.YAML))
+                .isEqualTo(expected);
         assertThat(
                         SpecParser.parse(
                                 "[" + JSON + "," + JSON.replace("web", "db") + "]", Syntax.JSON))

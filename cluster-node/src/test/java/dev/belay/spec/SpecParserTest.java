@@ -3,18 +3,18 @@ package dev.belay.spec;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.input.DocumentParser.Syntax;
+import dev.belay.model.FieldError;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.CloudInit;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.FieldError;
 import dev.belay.model.spec.KernelBoot;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.OnPowerOff;
 import dev.belay.model.spec.Placement;
-import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.ShutdownPolicy;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecParser.InvalidFields;
 import dev.belay.spec.SpecParser.Parsed;
@@ -274,7 +274,8 @@ class SpecParserTest {
         var otherLines =
                 "name: web\nmemoryMiB: 128\nkernel: /k\ninitrd: /i\n"
                         .lines()
-                        .filter(validLine -> !validLine.startsWith(line.substring(0, line.indexOf(':') + 1)))
+                        .filter(validLine ->
+                                !validLine.startsWith(line.substring(0, line.indexOf(':') + 1)))
                         .toList();
 
         var errors = errors(String.join("\n", otherLines) + "\n" + line + "\n");

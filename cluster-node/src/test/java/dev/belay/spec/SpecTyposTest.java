@@ -95,7 +95,8 @@ class SpecTyposTest {
                 "size: 67108864 | use sizeMiB: 64 if you meant 67108864 bytes",
             })
     void suggestsCorrectionsForMirroredDiskFields(String field, String hint) {
-        var message = errorText(BASE_SPEC + "disks: [{name: root, kind: mirrored, %s}]".formatted(field));
+        var message =
+                errorText(BASE_SPEC + "disks: [{name: root, kind: mirrored, %s}]".formatted(field));
 
         assertThat(message).contains(hint).hasLineCount(1);
     }
@@ -141,6 +142,7 @@ class SpecTyposTest {
                         Parsed.class,
                         parsed ->
                                 assertThat(parsed.spec().disks().getFirst().path()).contains(path));
-        assertThat(errorText(BASE_SPEC + disk.replace(path, "/srv/web\u200D"))).contains("line 3", "U+200D");
+        assertThat(errorText(BASE_SPEC + disk.replace(path, "/srv/web\u200D")))
+                .contains("line 3", "U+200D");
     }
 }

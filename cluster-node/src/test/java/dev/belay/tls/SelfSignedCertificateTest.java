@@ -19,7 +19,9 @@ class SelfSignedCertificateTest {
     @TempDir private Path directory;
 
     private Fingerprint fingerprintAfter(Duration elapsed) throws IOException {
-        return SelfSignedCertificate.loadOrCreate(directory, "alpha", "10.0.0.11", NOW.plus(elapsed)).fingerprint();
+        return SelfSignedCertificate.loadOrCreate(
+                        directory, "alpha", "10.0.0.11", NOW.plus(elapsed))
+                .fingerprint();
     }
 
     @Test
@@ -48,7 +50,8 @@ class SelfSignedCertificateTest {
         try (var in = Files.newInputStream(directory.resolve("endpoint.pem"))) {
             assertThat(CertificateFactory.getInstance("X.509").generateCertificates(in))
                     .singleElement()
-                    .satisfies(certificate -> assertThat(Fingerprint.of(certificate)).isEqualTo(fingerprint));
+                    .satisfies(certificate ->
+                            assertThat(Fingerprint.of(certificate)).isEqualTo(fingerprint));
         }
     }
 

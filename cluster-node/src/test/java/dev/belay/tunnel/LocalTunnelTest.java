@@ -55,13 +55,17 @@ class LocalTunnelTest {
                                 .formatted(PEER_KEY, PEER_ADDRESS, PEER_ADDRESS)
                         : input.lines()
                                 .filter(line -> line.matches("route get .* from .*"))
-                                .map(line -> "%s from %s dev %s uid 0\n".formatted(PEER_ADDRESS, LOCAL_ADDRESS, routeDevice))
+                                .map(line ->
+                                        "%s from %s dev %s uid 0\n"
+                                                .formatted(
+                                                        PEER_ADDRESS, LOCAL_ADDRESS, routeDevice))
                                 .collect(Collectors.joining()));
     }
 
     private Tunnel tunnel(int port, int livenessPort) {
         return new Tunnel(
-                new Tunnel.Settings(directory, () -> LOCAL_ADDRESS, port, livenessPort, 7360, "none"),
+                new Tunnel.Settings(
+                        directory, () -> LOCAL_ADDRESS, port, livenessPort, 7360, "none"),
                 this::runFakeCommand,
                 new TunnelFirewall(
                         this::runFakeCommand,
@@ -78,12 +82,17 @@ class LocalTunnelTest {
     }
 
     private void writePlan(boolean portsClosed) throws IOException {
-        new TunnelPlan(5, List.of(new TunnelPeer("bravo", PEER_ADDRESS, PEER_KEY, portsClosed)), portsClosed)
+        new TunnelPlan(
+                        5,
+                        List.of(new TunnelPeer("bravo", PEER_ADDRESS, PEER_KEY, portsClosed)),
+                        portsClosed)
                 .write(directory.resolve("peers"));
     }
 
-    private static EncryptionState encryptionState(Optional<NodeKey> localKey, List<ServerName> renewals) {
-        var keys = new ArrayList<>(List.of(new NodeKey(BRAVO, PEER_ADDRESS, PEER_KEY, false, false)));
+    private static EncryptionState encryptionState(
+            Optional<NodeKey> localKey, List<ServerName> renewals) {
+        var keys =
+                new ArrayList<>(List.of(new NodeKey(BRAVO, PEER_ADDRESS, PEER_KEY, false, false)));
         localKey.ifPresent(keys::add);
         return new EncryptionState(9, true, false, keys, renewals);
     }
@@ -205,11 +214,15 @@ class LocalTunnelTest {
     void singleNodeEncryptsTrafficOnlyWhileEncryptionIsEnabled() {
         var tunnel = tunnel();
         tunnel.start();
-        tunnel.advance(ALPHA, new EncryptionState(9, true, true, List.of(), List.of()), List.of(), true);
+        tunnel.advance(
+                ALPHA, new EncryptionState(9, true, true, List.of(), List.of()), List.of(), true);
         assertThat(tunnel.nodeKey(ALPHA, 0, true)).map(NodeKey::sendsEncrypted).contains(true);
 
         tunnel.advance(
-                ALPHA, new EncryptionState(10, false, false, List.of(), List.of()), List.of(), true);
+                ALPHA,
+                new EncryptionState(10, false, false, List.of(), List.of()),
+                List.of(),
+                true);
 
         assertThat(tunnel.nodeKey(ALPHA, 0, false)).map(NodeKey::sendsEncrypted).contains(false);
     }

@@ -39,7 +39,8 @@ class TunnelFirewallTest {
         return new TunnelFirewall(
                 (rules, _) -> {
                     submittedRules.add(rules);
-                    areRulesInstalled = nftSucceeds ? rules.contains("chain in") : areRulesInstalled;
+                    areRulesInstalled =
+                            nftSucceeds ? rules.contains("chain in") : areRulesInstalled;
                     return new SystemTools.Result(nftSucceeds, "not permitted");
                 },
                 new Ports(() -> address, PORTS.tcp(), PORTS.udp(), PORTS.publicPorts()),

@@ -177,7 +177,8 @@ class TunnelPlanTest {
     @Test
     void keepsKeyFromJoinResponseUntilPeerPublishesKey() {
         var joinPlan = new TunnelPlan(0, List.of(peer(BRAVO, true), peer(CHARLIE, true)), true);
-        var state = new EncryptionState(2, true, false, List.of(nodeKey(BRAVO, true, true)), List.of());
+        var state =
+                new EncryptionState(2, true, false, List.of(nodeKey(BRAVO, true, true)), List.of());
 
         assertThat(joinPlan.advance(state, PEERS, List.of()))
                 .isEqualTo(new TunnelPlan(2, joinPlan.peers(), true));
@@ -222,7 +223,8 @@ class TunnelPlanTest {
         var rotatingPeer =
                 new TunnelPeer("delta", "10.0.0.14", key(BRAVO), true, Optional.of(key(CHARLIE)));
         var plan =
-                new TunnelPlan(12, List.of(peer(BRAVO, true), peer(CHARLIE, false), rotatingPeer), true);
+                new TunnelPlan(
+                        12, List.of(peer(BRAVO, true), peer(CHARLIE, false), rotatingPeer), true);
         plan.write(file);
 
         assertThat(TunnelPlan.read(file)).isEqualTo(plan);

@@ -30,13 +30,18 @@ final class BackgroundLoad {
 
     /**
      * CPU time since boot, summed over all processors.
+     *
      * @param busy the non-idle ticks, including those stolen by a hypervisor
      */
     record Ticks(long total, long busy) {
         static Ticks of(String stat) {
             var fields = stat.lines().findFirst().orElse("").strip().split("\\s+");
             var columns =
-                    Stream.of(fields).skip(1).limit(STEAL_COLUMN + 1).mapToLong(Long::parseLong).toArray();
+                    Stream.of(fields)
+                            .skip(1)
+                            .limit(STEAL_COLUMN + 1)
+                            .mapToLong(Long::parseLong)
+                            .toArray();
             long total = LongStream.of(columns).sum();
             return new Ticks(total, total - columns[IDLE_COLUMN] - columns[IOWAIT_COLUMN]);
         }
@@ -51,6 +56,7 @@ final class BackgroundLoad {
 
     /**
      * Samples the CPU load for one second, and returns a warning if the load is high.
+     *
      * @param ownPids the processes to exclude
      */
     static Optional<String> warningIfHigh(Set<Long> ownPids) {
@@ -60,7 +66,8 @@ final class BackgroundLoad {
         var startNanos = System.nanoTime();
         Shell.sleep(SAMPLE_TIME.toMillis());
         double ownLoad =
-                (double) cpuTime(ownPids).minus(ownCpuTimeBefore).toNanos() / (System.nanoTime() - startNanos);
+                (double) cpuTime(ownPids).minus(ownCpuTimeBefore).toNanos()
+                        / (System.nanoTime() - startNanos);
         return warningFor(readTicks().utilizationSince(before) * processors - ownLoad, processors);
     }
 

@@ -14,6 +14,7 @@ import java.util.Optional;
  * The file's dirty pages act as the write cache, and flushing the loop device writes them out. A
  * forced shutdown of the backing file system therefore drops exactly the unflushed writes,
  * including writes that used direct I/O.
+ *
  * @param backingImage the image file of the backing file system
  * @param mountPoint where the drive's own file system is mounted
  */
@@ -29,6 +30,7 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
 
     /**
      * Creates and mounts the drive.
+     *
      * @param contents an ext4 image to move into place, or empty for a blank drive
      */
     void create(Optional<Path> contents) throws IOException {
@@ -78,12 +80,23 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
                 "",
                 "losetup",
                 "--direct-io=on",
-                Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", backingMountPoint.toString())
+                Shell.run(
+                                "findmnt",
+                                "-n",
+                                "-o",
+                                "SOURCE",
+                                "--mountpoint",
+                                backingMountPoint.toString())
                         .strip());
     }
 
     private void mountDisk() {
-        Shell.run("mount", "-o", "loop,discard,noinit_itable", diskImage().toString(), mountPoint.toString());
+        Shell.run(
+                "mount",
+                "-o",
+                "loop,discard,noinit_itable",
+                diskImage().toString(),
+                mountPoint.toString());
     }
 
     /** Drops all unflushed writes and remounts the drive. */

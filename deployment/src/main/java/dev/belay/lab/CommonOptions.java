@@ -53,12 +53,14 @@ final class CommonOptions {
     }
 
     int printAction(String node, String action, String text) {
-        return print(newJsonObject().put("name", labName).put("node", node).put("action", action), text);
+        return print(
+                newJsonObject().put("name", labName).put("node", node).put("action", action), text);
     }
 
     int printAction(String node, String action, String text, Instant killedAt) {
         return print(
-                newJsonObject().put("name", labName)
+                newJsonObject()
+                        .put("name", labName)
                         .put("node", node)
                         .put("action", action)
                         .put("killedAt", killedAt.toEpochMilli()),

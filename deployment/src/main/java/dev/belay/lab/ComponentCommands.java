@@ -68,7 +68,11 @@ final class ComponentCommands {
         public Integer call() {
             var lab = common.openLab();
             var repaired =
-                    lab.repair(node.name, component.map(selected -> new Component[] {selected}).orElse(Component.values()));
+                    lab.repair(
+                            node.name,
+                            component
+                                    .map(selected -> new Component[] {selected})
+                                    .orElse(Component.values()));
             if (component.isEmpty()) {
                 lab.heal(node.name);
             }

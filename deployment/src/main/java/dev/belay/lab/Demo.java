@@ -47,7 +47,8 @@ public final class Demo implements Callable<Integer> {
     private static final int MAX_LINE_LENGTH = 300;
     private static final int RECORD_COUNT = 20;
     private static final long POLL_MILLIS = 10;
-    private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
+    private static final DateTimeFormatter TIME_FORMAT =
+            DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
 
     @Option(names = "--keep", description = "Leave the lab running afterward.")
     private boolean keep;
@@ -102,10 +103,12 @@ public final class Demo implements Callable<Integer> {
      */
     private void cleanUp() {
         if (skipCleanup.compareAndSet(false, true)) {
-            ownedLab().ifPresent(lab -> {
-                lab.down();
-                print("Removed the lab and all its processes, namespaces, bridges and files.");
-            });
+            ownedLab()
+                    .ifPresent(lab -> {
+                        lab.down();
+                        print(
+                                "Removed the lab and all its processes, namespaces, bridges and files.");
+                    });
         }
     }
 
@@ -157,7 +160,11 @@ public final class Demo implements Callable<Integer> {
                 "Part 1: automatic restart. Creating VM '"
                         + VM
                         + "' with a mirrored disk at protection level 'restart'.");
-        var guest = lab.createVm(TestVm.of(VM).withDisk(TestVm.Disk.MIRRORED).withBootTimeout(GUEST_TIMEOUT));
+        var guest =
+                lab.createVm(
+                        TestVm.of(VM)
+                                .withDisk(TestVm.Disk.MIRRORED)
+                                .withBootTimeout(GUEST_TIMEOUT));
         try (var client = new EchoClient(guest.address())) {
             client.start();
             await("a reply from the guest", GUEST_TIMEOUT, () -> client.stats().replies() > 0);
@@ -166,13 +173,21 @@ public final class Demo implements Callable<Integer> {
                             + guest.address()
                             + " every 50 ms.");
             var original = requireSingleQemu(lab);
-            print("The VM is running on " + original.node() + " (QEMU PID " + original.pid() + ").");
+            print(
+                    "The VM is running on "
+                            + original.node()
+                            + " (QEMU PID "
+                            + original.pid()
+                            + ").");
             await("the disk to be mirrored", GUEST_TIMEOUT, () -> mirrorServer(lab).isPresent());
             print(
                     mirrorServer(lab).orElse("")
                             + " holds a synchronous mirror of the VM's disk. There is no shared storage.");
             var records = new GuestRecords(guest.address());
-            print("The guest has written " + records.append(RECORD_COUNT) + " test records to its disk.");
+            print(
+                    "The guest has written "
+                            + records.append(RECORD_COUNT)
+                            + " test records to its disk.");
             Shell.sleep(OBSERVATION_TIME.toMillis());
             var statsBeforeCut = client.stats();
             print(
@@ -181,7 +196,12 @@ public final class Demo implements Callable<Integer> {
                             + original.node()
                             + ".");
             cutPowerAndReportFailover(lab, client, original);
-            print("Test records on disk after the failover: " + records.count() + " of " + RECORD_COUNT + ".");
+            print(
+                    "Test records on disk after the failover: "
+                            + records.count()
+                            + " of "
+                            + RECORD_COUNT
+                            + ".");
             print("Powering " + original.node() + " back on.");
             lab.start(original.node());
         }
@@ -241,7 +261,10 @@ public final class Demo implements Callable<Integer> {
                                 ? ", all correct."
                                 : "; INCORRECT: " + stats.wrongReplies()));
         stats.lastReplyBeforeFault()
-                .ifPresent(lastReplyAt -> print("Downtime seen by the client: " + formatSeconds(lastReplyAt, firstReplyAt)));
+                .ifPresent(lastReplyAt ->
+                        print(
+                                "Downtime seen by the client: "
+                                        + formatSeconds(lastReplyAt, firstReplyAt)));
     }
 
     private static Lab.Qemu requireSingleQemu(Lab lab) {
@@ -259,7 +282,6 @@ public final class Demo implements Callable<Integer> {
         }
         return qemus.getFirst();
     }
-
 
     private void printTimeline(Lab lab, Instant killedAt) {
         var report = latestFailoverReport(lab);
@@ -320,7 +342,6 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-
     private static void await(
             String description, Duration timeout, java.util.function.BooleanSupplier condition) {
         await(description, timeout, POLL_MILLIS, condition);
@@ -335,7 +356,11 @@ public final class Demo implements Callable<Integer> {
         while (!condition.getAsBoolean()) {
             if (deadline.hasPassed()) {
                 throw new LabException(
-                        "timed out waiting for " + description + " after " + timeout.toSeconds() + " s");
+                        "timed out waiting for "
+                                + description
+                                + " after "
+                                + timeout.toSeconds()
+                                + " s");
             }
             Shell.sleep(pollMillis);
         }

@@ -38,10 +38,11 @@ public final class EchoClient implements AutoCloseable {
 
     /**
      * The results so far.
+     *
      * @param lastReplyBeforeFault the time of the last reply on a connection that was opened before
-     * the fault
+     *     the fault
      * @param firstReplyAfterFault the time of the first reply on a connection that was opened after
-     * the fault
+     *     the fault
      */
     public record Stats(
             long replies,
@@ -60,7 +61,11 @@ public final class EchoClient implements AutoCloseable {
 
     public synchronized Stats stats() {
         return new Stats(
-                replies, wrongReplies, connections, lastReplyBeforeFault.or(() -> lastReplyAt), firstReplyAfterFault);
+                replies,
+                wrongReplies,
+                connections,
+                lastReplyBeforeFault.or(() -> lastReplyAt),
+                firstReplyAfterFault);
     }
 
     @Override
@@ -107,7 +112,8 @@ public final class EchoClient implements AutoCloseable {
         }
     }
 
-    private synchronized void recordReply(boolean isCorrect, boolean isNewConnection, Instant connectedAt) {
+    private synchronized void recordReply(
+            boolean isCorrect, boolean isNewConnection, Instant connectedAt) {
         var now = Instant.now();
         replies++;
         wrongReplies += isCorrect ? 0 : 1;

@@ -36,10 +36,14 @@ final class FaultCommands {
             if (processesOnly) {
                 var faultTime = lab.killProcesses(node.name);
                 return common.printAction(
-                        node.name, "kill-process", "all processes on " + node.name + " killed", faultTime);
+                        node.name,
+                        "kill-process",
+                        "all processes on " + node.name + " killed",
+                        faultTime);
             }
             var faultTime = lab.kill(node.name);
-            return common.printAction(node.name, "kill", "power to " + node.name + " cut", faultTime);
+            return common.printAction(
+                    node.name, "kill", "power to " + node.name + " cut", faultTime);
         }
     }
 
@@ -75,31 +79,30 @@ final class FaultCommands {
         public Integer call() {
             var lab = common.openLab();
             var faultTime = noRestart ? lab.crashWithoutRestart(node.name) : lab.crash(node.name);
-            return common.printAction(node.name, "crash", "JVM on " + node.name + " killed", faultTime);
+            return common.printAction(
+                    node.name, "crash", "JVM on " + node.name + " killed", faultTime);
         }
     }
 
-    @Command(
-            name = "pause",
-            description = "Pause all processes on a node (SIGSTOP).")
+    @Command(name = "pause", description = "Pause all processes on a node (SIGSTOP).")
     static final class Pause extends NodeFaultCommand {
 
         @Override
         public Integer call() {
             common.openLab().pause(node.name);
-            return common.printAction(node.name, "pause", "all processes on " + node.name + " paused");
+            return common.printAction(
+                    node.name, "pause", "all processes on " + node.name + " paused");
         }
     }
 
-    @Command(
-            name = "resume",
-            description = "Resume a paused node (SIGCONT).")
+    @Command(name = "resume", description = "Resume a paused node (SIGCONT).")
     static final class Resume extends NodeFaultCommand {
 
         @Override
         public Integer call() {
             common.openLab().resume(node.name);
-            return common.printAction(node.name, "resume", "all processes on " + node.name + " resumed");
+            return common.printAction(
+                    node.name, "resume", "all processes on " + node.name + " resumed");
         }
     }
 
@@ -163,9 +166,7 @@ final class FaultCommands {
         }
     }
 
-    @Command(
-            name = "heal",
-            description = "Restore a node's cluster link, undoing all cuts.")
+    @Command(name = "heal", description = "Restore a node's cluster link, undoing all cuts.")
     static final class Heal extends NodeFaultCommand {
 
         @Override

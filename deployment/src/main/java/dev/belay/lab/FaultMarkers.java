@@ -42,7 +42,9 @@ record FaultMarkers(Path directory) {
     }
 
     List<ComponentFault> activeFaults() {
-        return Arrays.stream(Component.values()).flatMap(component -> faultOf(component).stream()).toList();
+        return Arrays.stream(Component.values())
+                .flatMap(component -> faultOf(component).stream())
+                .toList();
     }
 
     void add(ComponentFault fault) {

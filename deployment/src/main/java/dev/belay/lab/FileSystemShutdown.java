@@ -43,7 +43,9 @@ final class FileSystemShutdown {
 
     private static MethodHandle variadicFunction(String name, FunctionDescriptor descriptor) {
         return LINKER.downcallHandle(
-                LINKER.defaultLookup().findOrThrow(name), descriptor, Linker.Option.firstVariadicArg(2));
+                LINKER.defaultLookup().findOrThrow(name),
+                descriptor,
+                Linker.Option.firstVariadicArg(2));
     }
 
     static void shutDown(Path mountPoint) {

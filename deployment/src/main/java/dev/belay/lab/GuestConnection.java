@@ -6,6 +6,7 @@ import java.io.IOException;
 public interface GuestConnection extends AutoCloseable {
     /**
      * Sends one request and waits for the reply.
+     *
      * @param sequence the request's sequence number, starting at 1
      * @return whether the reply is correct
      * @throws IOException if the connection is lost

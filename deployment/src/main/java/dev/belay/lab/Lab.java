@@ -46,6 +46,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * A QEMU process in a node's namespace.
+     *
      * @param startTimeTicks its start time, in 10 ms ticks since boot
      */
     public record Qemu(String node, long pid, long startTimeTicks) {
@@ -62,6 +63,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Starts a lab and waits until every node is ready. Leftovers of a killed lab are removed
      * first.
+     *
      * @throws LabException if a lab of that name is up, or a node is not ready in time
      */
     public static Lab up(LabOptions options) {
@@ -90,7 +92,9 @@ public final class Lab implements AutoCloseable {
     /** Returns the names of all labs in the given home directory. */
     public static List<String> list(Path home) {
         var store = new LabStore(home);
-        return store.labNames().stream().filter(labName -> store.read(labName).isPresent()).toList();
+        return store.labNames().stream()
+                .filter(labName -> store.read(labName).isPresent())
+                .toList();
     }
 
     public static List<String> list() {
@@ -165,6 +169,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Copies the node, QEMU and guest console logs to a new directory under {@code
      * $BELAY_LAB_LOGS}. {@link #down} does this too.
+     *
      * @param label becomes part of the directory's name
      * @return the directory, or empty if that environment variable is not set
      */
@@ -220,6 +225,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Sends a POST request with an empty JSON object to any responding node.
+     *
      * @throws LabException if no node accepts it
      */
     public JsonNode post(String path) {
@@ -269,6 +275,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Waits until every powered-on node is ready.
+     *
      * @throws LabException on timeout; the message includes the last log lines of each unready node
      */
     public void awaitReady(Duration timeout) {
@@ -296,6 +303,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Simulates a power cut. The node's links drop before its processes get SIGKILL, so peers
      * receive no FIN or RST. Its data directory is kept.
+     *
      * @return the time just before the links dropped
      */
     public Instant kill(String node) {
@@ -305,6 +313,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Sends SIGKILL to all of a node's processes while its links stay up, so peers receive FIN and
      * RST. A later start does not count as a reboot.
+     *
      * @return the time just before the signals
      */
     public Instant killProcesses(String node) {
@@ -313,6 +322,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Shuts a node's machine down gracefully, and waits until it is off.
+     *
      * @return the time at which its links finally dropped
      */
     public Instant shutDown(String node) {
@@ -322,6 +332,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Sends SIGKILL to the node's JVM only. Its guests keep running, and its supervisor restarts
      * the JVM at once.
+     *
      * @return the time just before the signal
      */
     public Instant crash(String node) {
@@ -368,7 +379,9 @@ public final class Lab implements AutoCloseable {
         faults().limitBandwidth(node, megabitsPerSecond);
     }
 
-    /** Undoes every {@link #cut}, {@link #addPacketLoss} and {@link #limitBandwidth} of that node. */
+    /**
+     * Undoes every {@link #cut}, {@link #addPacketLoss} and {@link #limitBandwidth} of that node.
+     */
     public void heal(String node) {
         faults().heal(node);
     }
@@ -382,6 +395,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Breaks one component of a node. The fault persists across a power cut.
+     *
      * @return the time just before the failure
      * @throws LabException if the component is already broken or does not exist
      */
@@ -391,6 +405,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Undoes every {@link #fail} of the given components. A failed disk keeps its data.
+     *
      * @return the faults that were repaired
      */
     public List<ComponentFault> repair(String node, ComponentFault.Component... components) {
@@ -399,6 +414,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Alternately cuts and heals a node's cluster network, and leaves it healed.
+     *
      * @param interval the length of each cut and of each gap between cuts, at least 100 ms
      */
     public void flap(String node, Duration interval, Duration duration) {
@@ -408,6 +424,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Offsets a node's wall clock from this machine's clock. The monotonic and boot clocks are
      * unaffected.
+     *
      * @throws LabException unless {@link LabOptions#withFakeClock} was enabled
      */
     public void shiftClock(String node, Duration offset) {
@@ -417,6 +434,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Starts a stopped node without waiting until it is ready. This counts as a reboot after a
      * power cut, but not after a crash.
+     *
      * @return false if the node was already running
      */
     public boolean start(String node) {
@@ -432,6 +450,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Adds a server to the cluster, and returns the server's name once it is ready.
+     *
      * @throws LabException unless {@link LabOptions#withJoining} was enabled
      */
     public String join() {
@@ -440,6 +459,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Migrates all VMs off a server, removes the server from the cluster and powers it off.
+     *
      * @throws LabException if the VMs cannot be migrated, in which case the server remains a member
      */
     public void leave(String server) {
@@ -455,6 +475,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Creates a VM with a custom specification, and does not wait for it.
+     *
      * @param specForAddress builds the API request body from the guest's address
      */
     public Guest createVm(String name, Function<String, ObjectNode> specForAddress) {

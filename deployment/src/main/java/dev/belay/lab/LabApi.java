@@ -3,8 +3,8 @@ package dev.belay.lab;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiClient.Content;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiClient.SingleRequestClient;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -28,17 +28,22 @@ final class LabApi {
     private static final int MAX_EXCERPT_LENGTH = 160;
 
     private static final SingleRequestClient SHORT_TIMEOUT_CLIENT =
-            new SingleRequestClient(Duration.ofMillis(CONNECT_TIMEOUT_MILLIS), Duration.ofSeconds(1));
+            new SingleRequestClient(
+                    Duration.ofMillis(CONNECT_TIMEOUT_MILLIS), Duration.ofSeconds(1));
 
-    private static final SingleRequestClient LONG_TIMEOUT_CLIENT = new SingleRequestClient(Duration.ofSeconds(5), Duration.ofSeconds(10));
+    private static final SingleRequestClient LONG_TIMEOUT_CLIENT =
+            new SingleRequestClient(Duration.ofSeconds(5), Duration.ofSeconds(10));
 
     private LabApi() {}
 
     /** Returns why a node is not ready, or empty if it is ready. */
     static Optional<String> notReadyReason(URI api) {
         try {
-            var response = send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/health/ready"), "");
-            return response.status() == 200 ? Optional.empty() : Optional.of(describeNotReady(response));
+            var response =
+                    send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/health/ready"), "");
+            return response.status() == 200
+                    ? Optional.empty()
+                    : Optional.of(describeNotReady(response));
         } catch (ConnectException e) {
             return Optional.of("not responding yet");
         } catch (HttpTimeoutException e) {
@@ -54,7 +59,8 @@ final class LabApi {
      */
     static boolean isUpgradePending(URI api) {
         try {
-            var response = send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/cluster/version"), "");
+            var response =
+                    send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/cluster/version"), "");
             return response.status() == 200
                     ? response.body().hasNonNull("next")
                     : !Set.of(401, 404).contains(response.status());
@@ -66,7 +72,8 @@ final class LabApi {
     /** Checks only that the port accepts connections. This is cheaper than an HTTP request. */
     static boolean isListening(URI api) {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(api.getHost(), api.getPort()), CONNECT_TIMEOUT_MILLIS);
+            socket.connect(
+                    new InetSocketAddress(api.getHost(), api.getPort()), CONNECT_TIMEOUT_MILLIS);
             return true;
         } catch (IOException e) {
             return false;
@@ -89,7 +96,9 @@ final class LabApi {
         var exchange =
                 tryEachNode(SHORT_TIMEOUT_CLIENT, apis, path, "GET", "", new ArrayList<>())
                         .orElseGet(() -> requestOrThrow(apis, path, "GET", ""));
-        return exchange.response().status() == 404 ? Optional.empty() : Optional.of(jsonBody(exchange));
+        return exchange.response().status() == 404
+                ? Optional.empty()
+                : Optional.of(jsonBody(exchange));
     }
 
     /** Sends the request to each node in turn until a node accepts it. */
@@ -107,7 +116,8 @@ final class LabApi {
 
     private record Exchange(String method, URI uri, Response response) {}
 
-    private static Exchange requestOrThrow(List<URI> apis, String path, String method, String body) {
+    private static Exchange requestOrThrow(
+            List<URI> apis, String path, String method, String body) {
         var failures = new ArrayList<String>();
         return tryEachNode(LONG_TIMEOUT_CLIENT, apis, path, method, body, failures)
                 .orElseThrow(() ->
@@ -122,6 +132,7 @@ final class LabApi {
      * Sends a request to each node in turn, and returns the first response that is not stale.
      * Otherwise returns a stale response, if there is one. However, if the short timeout expired
      * for any node, returns empty instead, so that the caller retries.
+     *
      * @param failures collects the error of each failed attempt
      */
     private static Optional<Exchange> tryEachNode(
@@ -201,7 +212,9 @@ final class LabApi {
 
     private static String excerpt(Response response) {
         var text = response.text().strip().replaceAll("\\s+", " ");
-        return text.length() <= MAX_EXCERPT_LENGTH ? text : text.substring(0, MAX_EXCERPT_LENGTH) + "…";
+        return text.length() <= MAX_EXCERPT_LENGTH
+                ? text
+                : text.substring(0, MAX_EXCERPT_LENGTH) + "…";
     }
 
     private static JsonNode jsonBody(Exchange exchange) {

@@ -31,6 +31,7 @@ record LabDisks(Path labDirectory) {
 
     /**
      * Returns the path of the optional image that provides a drive's initial contents.
+     *
      * @param server the server's directory
      */
     static Path savedImage(Path server) {
@@ -61,6 +62,7 @@ record LabDisks(Path labDirectory) {
     /**
      * Attaches a disk to a server. The disk is blank unless the server has a saved image. After one
      * failure, all later calls fail for the same reason.
+     *
      * @return the reason for the failure, or empty on success
      */
     Optional<String> tryAttach(String server) {
@@ -174,11 +176,12 @@ record LabDisks(Path labDirectory) {
             var store = Files.getFileStore(mountPoint(server));
             long length = 0;
             // Retry, because the node may free blocks concurrently.
-            for (int attempt = 0; attempt < MAX_FILL_ATTEMPTS && store.getUsableSpace() > 0; attempt++) {
+            for (int attempt = 0;
+                    attempt < MAX_FILL_ATTEMPTS && store.getUsableSpace() > 0;
+                    attempt++) {
                 length += store.getUsableSpace();
                 // Ignore failures, because running out of space is the goal.
-                Shell.tryRun(
-                        "", "fallocate", "--length", Long.toString(length), filler.toString());
+                Shell.tryRun("", "fallocate", "--length", Long.toString(length), filler.toString());
             }
             // The fault must persist across a power cut.
             Shell.run("sync", filler.toString());
@@ -208,7 +211,6 @@ record LabDisks(Path labDirectory) {
                         .resolve("trigger_fs_error"),
                 "injected by the lab");
     }
-
 
     private static void write(Path file, String text) {
         try {

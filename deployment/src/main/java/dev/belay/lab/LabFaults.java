@@ -17,6 +17,7 @@ record LabFaults(LabHandle lab) {
 
     /**
      * Simulates a power cut, in which the node's VM disk loses all unflushed writes.
+     *
      * @return the time just before the links dropped
      */
     Instant kill(String node) {
@@ -156,8 +157,13 @@ record LabFaults(LabHandle lab) {
         var end = TimeMark.after(duration);
         long intervalMillis = interval.toMillis();
         try {
-            for (long remainingMillis = duration.toMillis(); remainingMillis > 0; remainingMillis = end.remaining().toMillis()) {
-                new LabNetwork(state).cutFor(target, Duration.ofMillis(Math.min(intervalMillis, remainingMillis)));
+            for (long remainingMillis = duration.toMillis();
+                    remainingMillis > 0;
+                    remainingMillis = end.remaining().toMillis()) {
+                new LabNetwork(state)
+                        .cutFor(
+                                target,
+                                Duration.ofMillis(Math.min(intervalMillis, remainingMillis)));
                 Shell.sleep(Math.min(2 * intervalMillis, remainingMillis));
             }
         } finally {

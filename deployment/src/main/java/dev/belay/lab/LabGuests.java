@@ -88,7 +88,8 @@ record LabGuests(LabHandle lab) {
 
     private Guest create(TestVm vm) {
         vm.createSharedDisk(lab.sharedDirectory());
-        var guest = create(vm.name(), address -> vm.spec(lab.state(), address, lab.sharedDirectory()));
+        var guest =
+                create(vm.name(), address -> vm.spec(lab.state(), address, lab.sharedDirectory()));
         if (!vm.bootTimeout().isZero()) {
             awaitGuest(guest.address(), vm.bootTimeout());
         }
@@ -124,7 +125,8 @@ record LabGuests(LabHandle lab) {
         var lastExplanation = "";
         while (true) {
             var status = LabApi.get(lab.apis(), "/api/v1/vms/" + vm);
-            var explanation = status.map(view -> view.path("explanation").asText()).orElse("Not found.");
+            var explanation =
+                    status.map(view -> view.path("explanation").asText()).orElse("Not found.");
             if (!explanation.equals(lastExplanation)) {
                 lastExplanation = explanation;
                 lab.progress().report("VM " + vm + ": " + explanation);

@@ -28,7 +28,10 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
     List<URI> apis() {
         return state().nodes().stream()
                 .filter(node -> isPoweredOn(node.name()))
-                .filter(node -> faultMarkers(node.name()).faultOf(ComponentFault.Component.UPLINK).isEmpty())
+                .filter(node ->
+                        faultMarkers(node.name())
+                                .faultOf(ComponentFault.Component.UPLINK)
+                                .isEmpty())
                 .map(LabState.Node::api)
                 .toList();
     }

@@ -56,7 +56,8 @@ record LabInspector(LabHandle lab) {
         if (!poweredOn) {
             state = State.OFF;
             detail = "powered off";
-        } else if (!processes.isEmpty() && processes.stream().allMatch(NodeProcesses.ProcessInfo::isStopped)) {
+        } else if (!processes.isEmpty()
+                && processes.stream().allMatch(NodeProcesses.ProcessInfo::isStopped)) {
             state = State.PAUSED;
             detail = "all processes are paused";
         } else if (jvm.isEmpty()) {
@@ -82,6 +83,7 @@ record LabInspector(LabHandle lab) {
 
     /**
      * Waits until every powered-on node is ready.
+     *
      * @throws LabException on timeout; the message includes the last log lines of each unready node
      */
     void awaitReady(Duration timeout) {
@@ -116,7 +118,8 @@ record LabInspector(LabHandle lab) {
             }
             var crashLooping =
                     unreadyNodes.stream()
-                            .filter(node -> startsSince(node, initialStartCounts) >= CRASH_LOOP_THRESHOLD)
+                            .filter(node ->
+                                    startsSince(node, initialStartCounts) >= CRASH_LOOP_THRESHOLD)
                             .toList();
             if (!crashLooping.isEmpty()) {
                 throw notReadyException("keeps exiting during startup", crashLooping);
@@ -169,7 +172,8 @@ record LabInspector(LabHandle lab) {
     }
 
     private long startsSince(LabStatus.Node node, Map<String, Long> initialStartCounts) {
-        return lab.files(node.name()).startCount() - initialStartCounts.getOrDefault(node.name(), 0L);
+        return lab.files(node.name()).startCount()
+                - initialStartCounts.getOrDefault(node.name(), 0L);
     }
 
     private LabException notReadyException(String problem, List<LabStatus.Node> nodes) {

@@ -170,6 +170,7 @@ final class LabLifecycle {
 
     /**
      * Removes abandoned labs and any previous lab of this name.
+     *
      * @throws LabException if the previous lab is in use and {@code replace} is false
      */
     private void removeLeftovers(boolean replace) {
@@ -196,7 +197,8 @@ final class LabLifecycle {
             }
         }
         for (var otherLab : store.labNames()) {
-            if (!otherLab.equals(name) && store.read(otherLab).filter(LabLifecycle::isAbandoned).isPresent()) {
+            if (!otherLab.equals(name)
+                    && store.read(otherLab).filter(LabLifecycle::isAbandoned).isPresent()) {
                 lab.progress().report("cleaning up abandoned lab " + otherLab);
                 remove(store, otherLab);
             }
@@ -243,7 +245,8 @@ final class LabLifecycle {
             case FAILED -> state.bound() && !state.isOwnerAlive();
             case UP ->
                     state.bound() && !state.isOwnerAlive()
-                            || !new NodeProcesses(LabPlan.switchNamespace(state.name())).namespaceExists();
+                            || !new NodeProcesses(LabPlan.switchNamespace(state.name()))
+                                    .namespaceExists();
         };
     }
 
@@ -279,7 +282,8 @@ final class LabLifecycle {
                 node.role(),
                 node.voter(),
                 node.index(),
-                savedState.map(lab -> lab.node(node.name()).clusterAddress())
+                savedState
+                        .map(lab -> lab.node(node.name()).clusterAddress())
                         .orElseGet(() -> LabPlan.clusterAddress(labNumber, node.index())),
                 LabPlan.clientAddress(labNumber, node.index()),
                 1,

@@ -32,8 +32,7 @@ final class LabLogs {
             return Optional.empty();
         }
         var time = TIME_FORMAT.format(LocalTime.now(ZoneId.systemDefault()));
-        var target =
-                Path.of(directory, String.join("-", time, lab.name(), label)).toAbsolutePath();
+        var target = Path.of(directory, String.join("-", time, lab.name(), label)).toAbsolutePath();
         try {
             Shell.run("sh", "-c", COPY_SCRIPT, lab.directory().toString(), target.toString());
         } catch (LabException e) {

@@ -28,7 +28,8 @@ record LabMembership(LabHandle lab) {
 
     /** Runs {@code belay init} on a node that has not been started yet. */
     void initCluster(LabState.Node firstNode, boolean encrypted) {
-        runBelay(firstNode, List.of("init", encrypted ? "--encrypted" : "--unencrypted"), List.of());
+        runBelay(
+                firstNode, List.of("init", encrypted ? "--encrypted" : "--unencrypted"), List.of());
     }
 
     /** Adds a server, and returns its name once it is ready. */
@@ -102,8 +103,7 @@ record LabMembership(LabHandle lab) {
     private static LabState.Node newNode(LabState state, String name, Role role) {
         var index =
                 IntStream.iterate(0, i -> i + 1)
-                        .filter(i ->
-                                state.nodes().stream().noneMatch(node -> node.index() == i))
+                        .filter(i -> state.nodes().stream().noneMatch(node -> node.index() == i))
                         .findFirst()
                         .orElseThrow();
         return new LabState.Node(
@@ -152,8 +152,9 @@ record LabMembership(LabHandle lab) {
 
     /**
      * Migrates all VMs off a server, removes the server from the cluster and powers it off.
+     *
      * @throws LabException if the VMs cannot be migrated, in which case the server returns to
-     * service
+     *     service
      */
     void leave(String server) {
         var node = lab.state().node(server);

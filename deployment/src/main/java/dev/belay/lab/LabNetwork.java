@@ -160,6 +160,7 @@ final class LabNetwork {
     /**
      * Takes both links down from outside the node, so that peers receive no FIN or RST when the
      * node's processes are killed.
+     *
      * @return the time just before the links went down
      */
     Instant dropLinks(LabState.Node node) {
@@ -184,7 +185,8 @@ final class LabNetwork {
      */
     void detachNode(LabState.Node node) {
         Shell.tryRun("", "ip", "link", "del", uplinkName(node));
-        Shell.tryRun("", "ip", "-n", switchNamespace, "link", "del", LabPlan.switchPort(node.name()));
+        Shell.tryRun(
+                "", "ip", "-n", switchNamespace, "link", "del", LabPlan.switchPort(node.name()));
         Shell.tryRun("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
     }
 
@@ -237,7 +239,9 @@ final class LabNetwork {
 
     /** Drops a node's incoming or outgoing traffic. Earlier faults stay in effect. */
     void cut(LabState.Node node, boolean dropIncoming, boolean dropOutgoing) {
-        runNft((dropOutgoing ? portCommand("add", "from", node) : "") + (dropIncoming ? portCommand("add", "to", node) : ""));
+        runNft(
+                (dropOutgoing ? portCommand("add", "from", node) : "")
+                        + (dropIncoming ? portCommand("add", "to", node) : ""));
     }
 
     /**
@@ -261,7 +265,9 @@ final class LabNetwork {
 
     /** Drops traffic between two nodes only. Earlier faults stay in effect. */
     void cut(LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
-        runNft((dropOutgoing ? pairCommand("add", node, peer) : "") + (dropIncoming ? pairCommand("add", peer, node) : ""));
+        runNft(
+                (dropOutgoing ? pairCommand("add", node, peer) : "")
+                        + (dropIncoming ? pairCommand("add", peer, node) : ""));
     }
 
     void addPacketLoss(LabState.Node node) {
@@ -357,7 +363,8 @@ final class LabNetwork {
     Map<String, LabStatus.Link> linkStates() {
         var blockedDestinations = portsInSet("to");
         var blockedSources = portsInSet("from");
-        var portsInBlockedPairs = listSetElements(switchNamespace, "list", "set", "bridge", "belay", "between");
+        var portsInBlockedPairs =
+                listSetElements(switchNamespace, "list", "set", "bridge", "belay", "between");
         return lab.nodes().stream()
                 .collect(
                         Collectors.toMap(
@@ -366,8 +373,10 @@ final class LabNetwork {
                                     var port = LabPlan.switchPort(node.name());
                                     var link =
                                             LabStatus.Link.of(
-                                                    blockedDestinations.contains(port), blockedSources.contains(port));
-                                    return link == LabStatus.Link.UP && portsInBlockedPairs.contains(port)
+                                                    blockedDestinations.contains(port),
+                                                    blockedSources.contains(port));
+                                    return link == LabStatus.Link.UP
+                                                    && portsInBlockedPairs.contains(port)
                                             ? LabStatus.Link.CUT_PAIR
                                             : link;
                                 }));
@@ -457,7 +466,9 @@ final class LabNetwork {
         var alias = link.path("ifalias").asText();
         var tokens = alias.split(" ", 3);
         var name = link.path("ifname").asText();
-        if (!alias.startsWith(ALIAS_PREFIX) || tokens.length < 3 || !name.matches("blyc[0-9]{1,2}")) {
+        if (!alias.startsWith(ALIAS_PREFIX)
+                || tokens.length < 3
+                || !name.matches("blyc[0-9]{1,2}")) {
             return Optional.empty();
         }
         return Optional.of(

@@ -167,7 +167,9 @@ public final class LabOptions {
 
     /** Returns the names that the nodes will have, servers first. */
     public List<String> nodes() {
-        return LabPlan.nodes(serverCount, witnessCount).stream().map(LabPlan.PlannedNode::name).toList();
+        return LabPlan.nodes(serverCount, witnessCount).stream()
+                .map(LabPlan.PlannedNode::name)
+                .toList();
     }
 
     String name() {

@@ -45,6 +45,7 @@ final class LabPlan {
 
     /**
      * A node to create.
+     *
      * @param index its zero-based position in the lab, which determines its addresses
      */
     record PlannedNode(String name, Role role, boolean voter, int index) {}
@@ -123,7 +124,11 @@ final class LabPlan {
      */
     static String mac(int labNumber, int network, int index) {
         return String.format(
-                Locale.ROOT, "02:be:1a:%02x:%02x:%02x", labNumber, network, FIRST_NODE_OCTET + index);
+                Locale.ROOT,
+                "02:be:1a:%02x:%02x:%02x",
+                labNumber,
+                network,
+                FIRST_NODE_OCTET + index);
     }
 
     static String firstFreeGuestAddress(int labNumber, Collection<String> taken) {

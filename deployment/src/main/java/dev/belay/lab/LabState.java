@@ -15,6 +15,7 @@ import java.util.stream.Stream;
  * The persistent state of a {@link Lab}, stored in {@code lab.json}. It excludes processes and
  * network faults, which are read from the kernel, and each node's power state, which has its own
  * file.
+ *
  * @param number selects the lab's subnets
  * @param bound whether the lab may be removed once its owner has exited
  * @param ownerPid the process that started the lab
@@ -55,6 +56,7 @@ record LabState(
 
     /**
      * A node of the lab.
+     *
      * @param boots how many times it was powered on
      * @param bootId the ID of its current or last boot
      */
@@ -123,7 +125,8 @@ record LabState(
     }
 
     LabState withoutNode(String nodeName) {
-        return copy(phase, nodes.stream().filter(node -> !node.name.equals(nodeName)).toList(), guests);
+        return copy(
+                phase, nodes.stream().filter(node -> !node.name.equals(nodeName)).toList(), guests);
     }
 
     LabState withGuest(String vm, String address) {

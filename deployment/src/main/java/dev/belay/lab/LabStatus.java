@@ -73,6 +73,7 @@ public record LabStatus(String name, Path directory, List<Node> nodes) {
 
     /**
      * The status of one node.
+     *
      * @param role {@code server} if the node runs VMs, or {@code witness} if it only votes
      * @param reason why the node is not ready, or an empty string if it is ready
      */

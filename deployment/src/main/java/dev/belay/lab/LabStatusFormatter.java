@@ -51,7 +51,9 @@ final class LabStatusFormatter {
     private static String remarks(LabStatus.Node node) {
         var faults =
                 node.faults().stream()
-                        .map(fault -> "%s broken (%s)".formatted(fault.component().label(), fault.mode()));
+                        .map(fault ->
+                                "%s broken (%s)"
+                                        .formatted(fault.component().label(), fault.mode()));
         return Stream.concat(Stream.of(node.reason()), faults)
                 .filter(remark -> !remark.isEmpty())
                 .collect(Collectors.joining(", "));

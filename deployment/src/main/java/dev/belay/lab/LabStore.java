@@ -22,7 +22,8 @@ import java.util.function.UnaryOperator;
  * directory per node.
  */
 final class LabStore {
-    static final ObjectMapper JSON = Mappers.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
+    static final ObjectMapper JSON =
+            Mappers.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
 
     /**
      * Unix sockets are created under the home directory, and their paths are limited to 108
@@ -51,7 +52,8 @@ final class LabStore {
 
     static Path defaultHome() {
         var configured = System.getenv("BELAY_LAB_HOME");
-        return Path.of(configured == null || configured.isBlank() ? "/var/lib/belay/lab" : configured);
+        return Path.of(
+                configured == null || configured.isBlank() ? "/var/lib/belay/lab" : configured);
     }
 
     Path home() {

@@ -17,7 +17,8 @@ record LabTunnel(LabHandle lab) {
         try {
             var peers = new ArrayList<TunnelPeer>();
             for (var node : state.nodes()) {
-                var publicKey = TunnelKey.loadOrCreate(tunnelDirectory(node).resolve("key")).publicKey();
+                var publicKey =
+                        TunnelKey.loadOrCreate(tunnelDirectory(node).resolve("key")).publicKey();
                 peers.add(new TunnelPeer(node.name(), node.clusterAddress(), publicKey, true));
             }
             for (var node : state.nodes()) {

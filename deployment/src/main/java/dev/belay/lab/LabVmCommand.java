@@ -97,7 +97,8 @@ final class LabVmCommand implements Callable<Integer> {
                         .withMemoryMib(memoryMib)
                         .withFastPath(fastPath)
                         .withDisk(requireSupportedDisk(disk == null ? defaultDisk() : disk))
-                        .withBootTimeout(noWait ? Duration.ZERO : Duration.ofSeconds(timeoutSeconds));
+                        .withBootTimeout(
+                                noWait ? Duration.ZERO : Duration.ofSeconds(timeoutSeconds));
         var lab = common.openLab();
         var guest = lab.createVm(testVm);
         if (isLockstep() && !noWait) {

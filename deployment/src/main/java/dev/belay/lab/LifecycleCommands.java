@@ -97,7 +97,9 @@ final class LifecycleCommands {
             var json = (ObjectNode) LabStatusFormatter.toJson(status);
             json.put("tookMs", Math.round(startupSeconds * 1000));
             var nameOption =
-                    common.labName.equals(CommonOptions.DEFAULT_LAB_NAME) ? "" : " --name " + common.labName;
+                    common.labName.equals(CommonOptions.DEFAULT_LAB_NAME)
+                            ? ""
+                            : " --name " + common.labName;
             return common.print(
                     json,
                     LabStatusFormatter.toTable(status)
@@ -125,13 +127,12 @@ final class LifecycleCommands {
         @Override
         public Integer call() {
             var status = common.openLab().status();
-            return common.print(LabStatusFormatter.toJson(status), LabStatusFormatter.toTable(status));
+            return common.print(
+                    LabStatusFormatter.toJson(status), LabStatusFormatter.toTable(status));
         }
     }
 
-    @Command(
-            name = "list",
-            description = "List the labs on this machine.")
+    @Command(name = "list", description = "List the labs on this machine.")
     static final class ListLabs implements Callable<Integer> {
         @Option(names = "--json", description = "Print the result as JSON.")
         private boolean json;
@@ -193,9 +194,7 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(
-            name = "logs",
-            description = "Show the last lines of a node's log.")
+    @Command(name = "logs", description = "Show the last lines of a node's log.")
     static final class Logs implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.NodeArgument node = new CommonOptions.NodeArgument();

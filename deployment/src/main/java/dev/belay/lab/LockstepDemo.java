@@ -47,7 +47,9 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
             output.accept(
                     "The connection survived three power cuts. %d replies: none lost, corrupted or duplicated. Test records on disk: %d of %d."
                             .formatted(
-                                    requireErrorFree(client.stats()).replies(), records.count(), 3 * RECORD_COUNT));
+                                    requireErrorFree(client.stats()).replies(),
+                                    records.count(),
+                                    3 * RECORD_COUNT));
         }
     }
 
@@ -59,10 +61,15 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
         var repliesBeforeCut = client.stats().replies();
         output.accept(
                 "Cut power to %s (%s) after %d replies."
-                        .formatted(server, wasPrimary ? "the primary" : "the secondary", repliesBeforeCut));
+                        .formatted(
+                                server,
+                                wasPrimary ? "the primary" : "the secondary",
+                                repliesBeforeCut));
         await(
                 "the VM to continue on the surviving server",
-                () -> runsWithout(server) && client.stats().replies() > repliesBeforeCut + REPLIES_AFTER_CUT);
+                () ->
+                        runsWithout(server)
+                                && client.stats().replies() > repliesBeforeCut + REPLIES_AFTER_CUT);
         output.accept(
                 "%s %s. Slowest reply: %d ms."
                         .formatted(
@@ -75,7 +82,10 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
         awaitLockstep();
         output.accept(
                 "Slowest reply while restoring lockstep: %d ms."
-                        .formatted(requireErrorFree(client.awaitSettledStats()).longestWait().toMillis()));
+                        .formatted(
+                                requireErrorFree(client.awaitSettledStats())
+                                        .longestWait()
+                                        .toMillis()));
         Shell.sleep(OBSERVATION_TIME.toMillis());
     }
 

@@ -79,7 +79,8 @@ record NodeFiles(Path directory) {
             command.add("-XX:AOTCache=" + aotCache);
         }
         command.addAll(argsFromEnvironment("BELAY_JAVA_OPTS"));
-        command.addAll(List.of("-cp", classPath(jarDirectory), "dev.belay.Main", "node", "--config"));
+        command.addAll(
+                List.of("-cp", classPath(jarDirectory), "dev.belay.Main", "node", "--config"));
         return command;
     }
 
@@ -113,7 +114,9 @@ record NodeFiles(Path directory) {
         var jarDirectory = configuredJarDirectory();
         if (!Files.isDirectory(jarDirectory)) {
             throw new LabException(
-                    "Belay's jars were not found in " + jarDirectory + "; build them with `mvn package`");
+                    "Belay's jars were not found in "
+                            + jarDirectory
+                            + "; build them with `mvn package`");
         }
         return jarDirectory.toAbsolutePath().normalize();
     }
@@ -283,7 +286,8 @@ record NodeFiles(Path directory) {
                         .putLong(offset.toNanos())
                         .flip();
         try (var file =
-                FileChannel.open(clockOffsetFile(), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                FileChannel.open(
+                        clockOffsetFile(), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             file.write(nanos, 0);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -356,7 +360,8 @@ record NodeFiles(Path directory) {
 
     private OptionalLong readNumber(String file) {
         try {
-            return OptionalLong.of(Long.parseLong(Files.readString(directory.resolve(file)).strip()));
+            return OptionalLong.of(
+                    Long.parseLong(Files.readString(directory.resolve(file)).strip()));
         } catch (IOException | NumberFormatException e) {
             return OptionalLong.empty();
         }

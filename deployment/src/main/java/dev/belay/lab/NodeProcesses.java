@@ -25,6 +25,7 @@ record NodeProcesses(String namespace) {
 
     /**
      * An entry of the process table.
+     *
      * @param state the kernel's state letter, such as R, S, D or T (stopped)
      * @param startTimeTicks the start time, in 10 ms ticks since boot
      * @param commandLine the arguments, separated by spaces
@@ -131,6 +132,7 @@ record NodeProcesses(String namespace) {
 
     /**
      * Kills all processes except the tunnel daemon, and waits for them to exit.
+     *
      * @return the time just before the first signal
      */
     Instant killAllExceptTunnelDaemon() {
@@ -139,13 +141,15 @@ record NodeProcesses(String namespace) {
 
     /**
      * Kills all processes, and waits for them to exit.
+     *
      * @param afterSignal runs after the signals are sent and before the wait
      */
     Instant kill(Runnable afterSignal) {
         return kill(all(), _ -> true, afterSignal);
     }
 
-    private Instant kill(List<ProcessInfo> processes, Predicate<ProcessInfo> filter, Runnable afterSignal) {
+    private Instant kill(
+            List<ProcessInfo> processes, Predicate<ProcessInfo> filter, Runnable afterSignal) {
         var pids = processes.stream().map(ProcessInfo::pid).toList();
         var killedAt = Instant.now();
         signal("KILL", pids);
@@ -168,7 +172,8 @@ record NodeProcesses(String namespace) {
      * Sends SIGSTOP to all processes except the tunnel daemon, and waits until they have stopped.
      */
     void pause() {
-        signalUntilNoneMatch("stopped", "STOP", process -> !process.isStopped() && !process.isTunnelDaemon());
+        signalUntilNoneMatch(
+                "stopped", "STOP", process -> !process.isStopped() && !process.isTunnelDaemon());
     }
 
     void resume() {
@@ -180,7 +185,8 @@ record NodeProcesses(String namespace) {
         signalUntilNoneMatch("killed", "KILL", process -> process.pid == pid);
     }
 
-    private void signalUntilNoneMatch(String targetState, String signal, Predicate<ProcessInfo> filter) {
+    private void signalUntilNoneMatch(
+            String targetState, String signal, Predicate<ProcessInfo> filter) {
         var deadline = TimeMark.after(TIMEOUT);
         while (true) {
             var remaining = all().stream().filter(filter).map(ProcessInfo::pid).toList();
@@ -189,7 +195,12 @@ record NodeProcesses(String namespace) {
             }
             if (deadline.hasPassed()) {
                 throw new LabException(
-                        "processes in " + namespace + " cannot be " + targetState + ": " + remaining);
+                        "processes in "
+                                + namespace
+                                + " cannot be "
+                                + targetState
+                                + ": "
+                                + remaining);
             }
             signal(signal, remaining);
             Shell.sleep(5);

@@ -62,7 +62,8 @@ final class Shell {
                                 + " s");
             }
             var result = running.finish();
-            return new Result(result.status(), out.toString(StandardCharsets.UTF_8), result.output());
+            return new Result(
+                    result.status(), out.toString(StandardCharsets.UTF_8), result.output());
         } catch (IOException e) {
             throw new LabException("cannot run `" + args[0] + "`: " + e.getMessage(), e);
         } catch (InterruptedException e) {

@@ -34,6 +34,7 @@ public final class SteadyClient implements AutoCloseable {
 
     /**
      * Connects to the test guest's echo service.
+     *
      * @throws LabException if the connection fails
      */
     public SteadyClient(String address) {
@@ -50,6 +51,7 @@ public final class SteadyClient implements AutoCloseable {
 
     /**
      * Starts sending requests.
+     *
      * @param interval the delay between a reply and the next request
      */
     public SteadyClient(GuestConnection connection, Duration interval) {
@@ -69,20 +71,27 @@ public final class SteadyClient implements AutoCloseable {
 
     /**
      * The results so far.
+     *
      * @param wrongReplies the number of replies that differed from the expected reply
      * @param longestWait the longest wait for a reply since {@link #resetLongestWait}, including a
-     * wait that is still in progress
+     *     wait that is still in progress
      * @param failure why the connection ended, if it did
      */
-    public record Stats(long replies, long wrongReplies, Duration longestWait, Optional<String> failure) {
+    public record Stats(
+            long replies, long wrongReplies, Duration longestWait, Optional<String> failure) {
         public boolean isErrorFree() {
             return wrongReplies == 0 && failure.isEmpty();
         }
     }
 
     public synchronized Stats stats() {
-        var pendingNanos = sentAtNanos.isPresent() ? System.nanoTime() - sentAtNanos.getAsLong() : 0;
-        return new Stats(replies, wrongReplies, Duration.ofNanos(Math.max(longestWaitNanos, pendingNanos)), failure);
+        var pendingNanos =
+                sentAtNanos.isPresent() ? System.nanoTime() - sentAtNanos.getAsLong() : 0;
+        return new Stats(
+                replies,
+                wrongReplies,
+                Duration.ofNanos(Math.max(longestWaitNanos, pendingNanos)),
+                failure);
     }
 
     /**
@@ -148,7 +157,8 @@ public final class SteadyClient implements AutoCloseable {
     private synchronized void recordReply(boolean isCorrect) {
         replies++;
         wrongReplies += isCorrect ? 0 : 1;
-        longestWaitNanos = Math.max(longestWaitNanos, System.nanoTime() - sentAtNanos.orElseThrow());
+        longestWaitNanos =
+                Math.max(longestWaitNanos, System.nanoTime() - sentAtNanos.orElseThrow());
         sentAtNanos = OptionalLong.empty();
         notifyAll();
     }

@@ -20,7 +20,8 @@ class BackgroundLoadTest {
 
     @Test
     void countsGuestTimeOnceAndIowaitAsIdle() {
-        assertThat(Ticks.of(PROC_STAT_AFTER).utilizationSince(Ticks.of(PROC_STAT_BEFORE))).isCloseTo(0.8, within(0.001));
+        assertThat(Ticks.of(PROC_STAT_AFTER).utilizationSince(Ticks.of(PROC_STAT_BEFORE)))
+                .isCloseTo(0.8, within(0.001));
     }
 
     @Test

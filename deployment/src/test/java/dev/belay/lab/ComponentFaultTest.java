@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.nio.file.ExtendedOpenOption;
-import dev.belay.lab.LabStatus.State;
 import dev.belay.lab.ComponentFault.Component;
+import dev.belay.lab.LabStatus.State;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -38,8 +38,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
 
     @ParameterizedTest
     @EnumSource(names = {"DISK_ERROR", "DISK_READ_ONLY"})
-    void failedDiskRejectsWritesAndKeepsDataAfterRepair(ComponentFault fault)
-            throws IOException {
+    void failedDiskRejectsWritesAndKeepsDataAfterRepair(ComponentFault fault) throws IOException {
         try (var lab = Lab.up(options(LAB_NAME));
                 var channel = openTestFile(lab)) {
             writeBlock(channel, 0, 'a');
@@ -79,7 +78,11 @@ class ComponentFaultTest extends FakeNodeLabFixture {
 
             var pendingWrite = writeAsync(channel);
             assertThat(pendingWrite).failsWithin(MIN_BLOCKED_TIME);
-            assertThat(channel.read(ByteBuffer.allocateDirect(2 * BLOCK_SIZE).alignedSlice(BLOCK_SIZE), 0))
+            assertThat(
+                            channel.read(
+                                    ByteBuffer.allocateDirect(2 * BLOCK_SIZE)
+                                            .alignedSlice(BLOCK_SIZE),
+                                    0))
                     .isPositive();
             assertThat(pendingWrite).isNotDone();
 
@@ -100,7 +103,9 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             assertThat(lab.processIds("alpha")).isEmpty();
             lab.start("alpha");
             lab.awaitReady(TIMEOUT);
-            var pendingCreate = CompletableFuture.runAsync(() -> createNewFile(lab), ComponentFaultTest::startDaemon);
+            var pendingCreate =
+                    CompletableFuture.runAsync(
+                            () -> createNewFile(lab), ComponentFaultTest::startDaemon);
             assertThat(pendingCreate).failsWithin(MIN_BLOCKED_TIME);
 
             lab.repair("alpha", Component.values());
@@ -153,7 +158,8 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             lab.fail("alpha", ComponentFault.DISK_FULL);
 
             writeBlock(channel, 0, 'b');
-            assertThatThrownBy(() -> writeBlock(channel, 100, 'b')).hasMessageContaining("No space");
+            assertThatThrownBy(() -> writeBlock(channel, 100, 'b'))
+                    .hasMessageContaining("No space");
 
             lab.repair("alpha", Component.DISK);
 
@@ -173,7 +179,8 @@ class ComponentFaultTest extends FakeNodeLabFixture {
 
             var concurrentRepair =
                     CompletableFuture.supplyAsync(
-                            () -> lab.repair("alpha", Component.DISK), ComponentFaultTest::startDaemon);
+                            () -> lab.repair("alpha", Component.DISK),
+                            ComponentFaultTest::startDaemon);
             var repaired = new ArrayList<>(lab.repair("alpha", Component.DISK));
             repaired.addAll(concurrentRepair.join());
 
@@ -330,7 +337,10 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     }
 
     private static void writeBlock(FileChannel channel, int block, char fill) throws IOException {
-        var bytes = ByteBuffer.allocateDirect(2 * BLOCK_SIZE).alignedSlice(BLOCK_SIZE).limit(BLOCK_SIZE);
+        var bytes =
+                ByteBuffer.allocateDirect(2 * BLOCK_SIZE)
+                        .alignedSlice(BLOCK_SIZE)
+                        .limit(BLOCK_SIZE);
         while (bytes.hasRemaining()) {
             bytes.put((byte) fill);
         }
@@ -365,7 +375,8 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     /** Runs a script in the node's mount namespace. */
     private static String runOnAlpha(Lab lab, String script) {
         var jvmPid = lab.status().nodes().getFirst().jvmPid().orElseThrow();
-        return Shell.run("nsenter", "--target", Long.toString(jvmPid), "--mount", "sh", "-c", script);
+        return Shell.run(
+                "nsenter", "--target", Long.toString(jvmPid), "--mount", "sh", "-c", script);
     }
 
     private static String readCarrier(Lab lab) {

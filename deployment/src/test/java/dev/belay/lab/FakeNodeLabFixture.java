@@ -88,7 +88,9 @@ abstract class FakeNodeLabFixture {
     static void awaitCondition(BooleanSupplier condition) {
         var deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).as("condition is met before the deadline").isLessThan(deadline);
+            assertThat(System.nanoTime())
+                    .as("condition is met before the deadline")
+                    .isLessThan(deadline);
             Shell.sleep(50);
         }
     }

@@ -65,7 +65,8 @@ class LabCommandTest {
         "lab status --name x, lab status --name x"
     })
     void acceptsCommonOptionsAfterDoubleDash(String input, String expected) {
-        assertThat(LabCommand.hoistCommonOptions(input.split(" "))).containsExactly(expected.split(" "));
+        assertThat(LabCommand.hoistCommonOptions(input.split(" ")))
+                .containsExactly(expected.split(" "));
     }
 
     @Test

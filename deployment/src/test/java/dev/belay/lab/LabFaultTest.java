@@ -203,7 +203,9 @@ class LabFaultTest extends FakeNodeLabFixture {
             assertDelivery(lab, "2", false, false);
             send(lab, "alpha", "witness", "from alpha");
             send(lab, "bravo", "witness", "from bravo");
-            awaitCondition(() -> hasReceived(lab, "witness", "from alpha") && hasReceived(lab, "witness", "from bravo"));
+            awaitCondition(() ->
+                    hasReceived(lab, "witness", "from alpha")
+                            && hasReceived(lab, "witness", "from bravo"));
 
             // Healing either node removes the cut.
             lab.heal("bravo");
@@ -252,11 +254,16 @@ class LabFaultTest extends FakeNodeLabFixture {
             var before = alphaClocks(lab);
 
             lab.shiftClock("alpha", Duration.ofHours(1));
-            awaitCondition(() -> alphaClocks(lab).path("wall").asLong() - System.currentTimeMillis() > 3_500_000);
+            awaitCondition(() ->
+                    alphaClocks(lab).path("wall").asLong() - System.currentTimeMillis()
+                            > 3_500_000);
             lab.shiftClock("alpha", Duration.ofHours(-1));
-            awaitCondition(() -> alphaClocks(lab).path("wall").asLong() - System.currentTimeMillis() < -3_500_000);
+            awaitCondition(() ->
+                    alphaClocks(lab).path("wall").asLong() - System.currentTimeMillis()
+                            < -3_500_000);
 
-            var elapsedNanos = alphaClocks(lab).path("monotonic").asLong() - before.path("monotonic").asLong();
+            var elapsedNanos =
+                    alphaClocks(lab).path("monotonic").asLong() - before.path("monotonic").asLong();
             assertThat(elapsedNanos).isBetween(0L, Duration.ofMinutes(30).toNanos());
         }
     }
@@ -334,7 +341,8 @@ class LabFaultTest extends FakeNodeLabFixture {
                         .orElseThrow();
         var program = agentConfig.replaceAll(".*program = \"([^\"]+)\".*", "$1");
         var options =
-                agentConfig.replaceAll(".*options \\{ (.*) } }", "$1")
+                agentConfig
+                        .replaceAll(".*options \\{ (.*) } }", "$1")
                         .replace("\"", "")
                         .replace(" = ", "=")
                         .replace(", ", "\n");
@@ -413,7 +421,8 @@ class LabFaultTest extends FakeNodeLabFixture {
         return lab.lastLogLines(node, 1000).contains("heard " + text);
     }
 
-    private static void assertDelivery(Lab lab, String messageId, boolean expectOutbound, boolean expectInbound) {
+    private static void assertDelivery(
+            Lab lab, String messageId, boolean expectOutbound, boolean expectInbound) {
         send(lab, "alpha", "bravo", "out" + messageId);
         send(lab, "bravo", "alpha", "in" + messageId);
         if (expectOutbound) {
@@ -426,7 +435,11 @@ class LabFaultTest extends FakeNodeLabFixture {
             // Delivery takes milliseconds, or up to a second if ARP has to retry.
             Shell.sleep(2000);
         }
-        assertThat(hasReceived(lab, "bravo", "out" + messageId)).as("sent by alpha").isEqualTo(expectOutbound);
-        assertThat(hasReceived(lab, "alpha", "in" + messageId)).as("sent to alpha").isEqualTo(expectInbound);
+        assertThat(hasReceived(lab, "bravo", "out" + messageId))
+                .as("sent by alpha")
+                .isEqualTo(expectOutbound);
+        assertThat(hasReceived(lab, "alpha", "in" + messageId))
+                .as("sent to alpha")
+                .isEqualTo(expectInbound);
     }
 }

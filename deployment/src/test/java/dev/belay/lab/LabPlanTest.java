@@ -72,13 +72,15 @@ class LabPlanTest {
         assertThat(LabPlan.firstFreeLabNumber(List.of())).isZero();
         assertThat(LabPlan.firstFreeLabNumber(List.of(0, 1, 3))).isEqualTo(2);
         var allNumbers = java.util.stream.IntStream.rangeClosed(0, 99).boxed().toList();
-        assertThatThrownBy(() -> LabPlan.firstFreeLabNumber(allNumbers)).isInstanceOf(LabException.class);
+        assertThatThrownBy(() -> LabPlan.firstFreeLabNumber(allNumbers))
+                .isInstanceOf(LabException.class);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "Lab", "1st", "a b", "a/b", "..", "a-", "abcdefghijklmnopqrstu"})
     void rejectsInvalidLabName(String name) {
-        assertThatThrownBy(() -> LabPlan.requireValidLabName(name)).isInstanceOf(LabException.class);
+        assertThatThrownBy(() -> LabPlan.requireValidLabName(name))
+                .isInstanceOf(LabException.class);
     }
 
     @Test

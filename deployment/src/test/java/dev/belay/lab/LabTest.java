@@ -109,7 +109,9 @@ class LabTest extends FakeNodeLabFixture {
     @Test
     void failedStartupIncludesNodeLogInErrorAndCleansUp() {
         var initialKernelObjects = kernelObjects();
-        var failingOptions = options(LAB_NAME).withNodeCommand(List.of("sh", "-c", "echo no such thing; exit 3"));
+        var failingOptions =
+                options(LAB_NAME)
+                        .withNodeCommand(List.of("sh", "-c", "echo no such thing; exit 3"));
 
         assertThatThrownBy(() -> Lab.up(failingOptions))
                 .isInstanceOf(LabException.class)

@@ -42,11 +42,15 @@ class SteadyClientTest {
     private static void echo(Socket serverSideSocket) {
         try (var in =
                 new BufferedReader(
-                        new InputStreamReader(serverSideSocket.getInputStream(), StandardCharsets.US_ASCII))) {
+                        new InputStreamReader(
+                                serverSideSocket.getInputStream(), StandardCharsets.US_ASCII))) {
             var sequence = 0;
             for (var line = in.readLine(); line != null; line = in.readLine()) {
-                serverSideSocket.getOutputStream()
-                        .write((++sequence + " " + line + "\n").getBytes(StandardCharsets.US_ASCII));
+                serverSideSocket
+                        .getOutputStream()
+                        .write(
+                                (++sequence + " " + line + "\n")
+                                        .getBytes(StandardCharsets.US_ASCII));
             }
         } catch (IOException e) {
             if (!serverSideSocket.isClosed()) {

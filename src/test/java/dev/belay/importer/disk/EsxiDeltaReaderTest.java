@@ -28,7 +28,8 @@ class EsxiDeltaReaderTest {
     private final Random random = new Random(1);
     private final Map<Long, byte[]> changes = EsxiSnapshot.randomChanges(random, DISK_BYTES, 80);
 
-    private FileChannel writeAndOpenDeltaFile(EsxiSnapshot format, Path directory) throws IOException {
+    private FileChannel writeAndOpenDeltaFile(EsxiSnapshot format, Path directory)
+            throws IOException {
         format.write(directory, "base", DISK_BYTES, changes);
         return FileChannel.open(
                 directory.resolve(format.type() + "-delta.vmdk"),
@@ -42,8 +43,7 @@ class EsxiDeltaReaderTest {
 
     @ParameterizedTest
     @EnumSource
-    void copiesOnlyChangedBlocks(EsxiSnapshot format, @TempDir Path directory)
-            throws IOException {
+    void copiesOnlyChangedBlocks(EsxiSnapshot format, @TempDir Path directory) throws IOException {
         var expected = new byte[DISK_BYTES];
         Arrays.fill(expected, (byte) 7);
         var actual = expected.clone();
@@ -63,7 +63,8 @@ class EsxiDeltaReaderTest {
 
     @ParameterizedTest
     @EnumSource
-    void rejectsFileTruncatedByOneByte(EsxiSnapshot format, @TempDir Path directory) throws IOException {
+    void rejectsFileTruncatedByOneByte(EsxiSnapshot format, @TempDir Path directory)
+            throws IOException {
         try (var file = writeAndOpenDeltaFile(format, directory)) {
             file.truncate(file.size() - 1);
 

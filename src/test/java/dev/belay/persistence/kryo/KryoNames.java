@@ -50,8 +50,8 @@ public final class KryoNames implements KryoTypes.Registry {
     public List<String> lines() {
         var lines = new ArrayList<String>();
         typesByManifest.forEach((name, type) -> lines.add("manifest " + name + " " + label(type)));
-        labels.forEach(
-                (type, label) -> lines.add("kryo " + label + sinceSuffix(type) + " " + describeLayout(type)));
+        labels.forEach((type, label) ->
+                lines.add("kryo " + label + sinceSuffix(type) + " " + describeLayout(type)));
         return lines;
     }
 
@@ -69,7 +69,9 @@ public final class KryoNames implements KryoTypes.Registry {
                         ? IntStream.range(0, components.length)
                         : IntStream.of(RecordLayout.of(type).sortedPositions());
         return extensibleCounts.getOrDefault(type, "")
-                + positions.mapToObj(position -> describeComponent(components[position], position)).toList();
+                + positions
+                        .mapToObj(position -> describeComponent(components[position], position))
+                        .toList();
     }
 
     private String describeComponent(RecordComponent component, int position) {
@@ -91,7 +93,9 @@ public final class KryoNames implements KryoTypes.Registry {
     }
 
     private String sinceSuffix(Object typeOrConstant) {
-        return introducedIn.containsKey(typeOrConstant) ? " since " + introducedIn.get(typeOrConstant) : "";
+        return introducedIn.containsKey(typeOrConstant)
+                ? " since " + introducedIn.get(typeOrConstant)
+                : "";
     }
 
     @Override
@@ -118,9 +122,12 @@ public final class KryoNames implements KryoTypes.Registry {
     }
 
     @Override
-    public <R extends Record> void extensible(int id, R defaults, int initialCount, int... laterCounts) {
+    public <R extends Record> void extensible(
+            int id, R defaults, int initialCount, int... laterCounts) {
         nested(id, defaults.getClass());
-        extensibleCounts.put(defaults.getClass(), "growing " + initialCount + Arrays.toString(laterCounts) + " ");
+        extensibleCounts.put(
+                defaults.getClass(),
+                "growing " + initialCount + Arrays.toString(laterCounts) + " ");
     }
 
     @Override

@@ -28,7 +28,8 @@ final class EmptyImageStore implements ImageStore {
     }
 
     @Override
-    public List<ClusterImage> reconcile(List<ClusterImage> images, Supplier<Set<String>> referencedFiles) {
+    public List<ClusterImage> reconcile(
+            List<ClusterImage> images, Supplier<Set<String>> referencedFiles) {
         return List.of();
     }
 

@@ -1,7 +1,7 @@
 package dev.belay.bench.scale;
 
-import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.Uplink;
+import dev.belay.decision.server.UplinkFailover;
 import dev.belay.server.Uplinks;
 import java.util.List;
 import java.util.Set;

@@ -69,7 +69,8 @@ public final class NodeProcess {
         command.add(SimulatedNode.class.getName());
         command.add(config.toString());
         try {
-            var node = new NodeProcess(new ProcessBuilder(command).redirectErrorStream(true).start());
+            var node =
+                    new NodeProcess(new ProcessBuilder(command).redirectErrorStream(true).start());
             Thread.ofVirtual().name("listen-to-" + name).start(() -> node.readOutput(log));
             return node;
         } catch (IOException e) {

@@ -22,6 +22,7 @@ public final class ScaleMeasurement {
 
     /**
      * The parameters of a run.
+     *
      * @param settings configuration overrides for all nodes
      */
     public record Plan(
@@ -30,16 +31,17 @@ public final class ScaleMeasurement {
     /**
      * The results for one VM count. CPU usage is a percentage of one core, measured while the
      * cluster is idle.
+     *
      * @param serverCpuPercent the higher CPU usage of the two servers
      * @param heapMiB the witness's heap usage after a garbage collection
      * @param createTime the time to create one VM
      * @param listTime the time to list all VMs
      * @param witnessRestartTime the time from killing the witness until it is ready again
      * @param entityRecoveryTime the time from killing the witness until the entities of all running
-     * VMs have restarted
+     *     VMs have restarted
      * @param affectedVms the number of VMs on the server that the benchmark kills
      * @param placementTime the time to assign those VMs to another server, once the killed server
-     * is confirmed to be down
+     *     is confirmed to be down
      */
     public record Costs(
             int vms,
@@ -88,7 +90,8 @@ public final class ScaleMeasurement {
         plan.progress().accept("... idling for %d s".formatted(plan.idleTime().toSeconds()));
         var cpuPercent = measureIdleCpuPercent();
         double heapMiB = cluster.node(SimulatedCluster.WITNESS).liveHeapBytes() / MIB;
-        var listTime = measureDuration(() -> cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms"));
+        var listTime =
+                measureDuration(() -> cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms"));
         plan.progress().accept("... restarting the witness");
         var restart = measureWitnessRestart();
         SimulatedCluster.sleep(SETTLE_TIME);
@@ -116,7 +119,9 @@ public final class ScaleMeasurement {
         double elapsedNanos = System.nanoTime() - startNanos;
         return IntStream.range(0, nodes.size())
                 .mapToObj(i ->
-                        nodes.get(i).cpuTime().minus(initialCpuTimes.get(i)).toNanos() / elapsedNanos * 100)
+                        nodes.get(i).cpuTime().minus(initialCpuTimes.get(i)).toNanos()
+                                / elapsedNanos
+                                * 100)
                 .toList();
     }
 
@@ -125,7 +130,8 @@ public final class ScaleMeasurement {
         long startNanos = System.nanoTime();
         cluster.kill(SimulatedCluster.WITNESS);
         cluster.start(SimulatedCluster.WITNESS);
-        SimulatedCluster.await("coordinators", () -> cluster.coordinatedVms().containsAll(runningVms));
+        SimulatedCluster.await(
+                "coordinators", () -> cluster.coordinatedVms().containsAll(runningVms));
         var entityRecoveryTime = Duration.ofNanos(System.nanoTime() - startNanos);
         cluster.awaitReady();
         return new Restart(Duration.ofNanos(System.nanoTime() - startNanos), entityRecoveryTime);
@@ -155,7 +161,9 @@ public final class ScaleMeasurement {
                 }
             }
         }
-        return new Failover(affectedVms, affectedVms == 0 ? Duration.ZERO : Duration.between(fencedAt, lastPlacedAt));
+        return new Failover(
+                affectedVms,
+                affectedVms == 0 ? Duration.ZERO : Duration.between(fencedAt, lastPlacedAt));
     }
 
     private static Duration measureDuration(Runnable work) {

@@ -61,6 +61,7 @@ public final class SimulatedCluster implements AutoCloseable {
 
     /**
      * Starts a cluster and waits until all nodes are ready.
+     *
      * @param settings configuration overrides for all nodes
      */
     public static SimulatedCluster start(Map<String, Object> settings) {

@@ -2,26 +2,26 @@ package dev.belay.bench.scale;
 
 import dev.belay.backup.LocalBackupStore;
 import dev.belay.cluster.version.QemuBuilds;
-import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
-import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.GuestChannel;
+import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
 import dev.belay.replica.LoadHistory;
@@ -79,7 +79,8 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
 
     @Override
     public CompletionStage<EligibilityReport> eligibilityOf(VmSpec spec) {
-        return CompletableFuture.completedFuture(new EligibilityReport(List.of(), List.of(), Map.of()));
+        return CompletableFuture.completedFuture(
+                new EligibilityReport(List.of(), List.of(), Map.of()));
     }
 
     @Override
@@ -151,7 +152,8 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<ReplicaStatus> start(RunRight runRight, VmSpec spec, DiskHistory diskHistory) {
+    public CompletionStage<ReplicaStatus> start(
+            RunRight runRight, VmSpec spec, DiskHistory diskHistory) {
         var status = new ReplicaStatus(runRight, true, STATUS_DETAIL);
         writeReplicaFile(runRight);
         replicas.put(runRight.vm(), status);
@@ -179,7 +181,9 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
             try (var files = Files.list(directory)) {
                 files.map(SimulatedHypervisor::readReplicaFile)
                         .forEach(runRight ->
-                                replicas.put(runRight.vm(), new ReplicaStatus(runRight, true, STATUS_DETAIL)));
+                                replicas.put(
+                                        runRight.vm(),
+                                        new ReplicaStatus(runRight, true, STATUS_DETAIL)));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

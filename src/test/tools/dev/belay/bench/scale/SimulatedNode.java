@@ -46,7 +46,8 @@ public final class SimulatedNode {
                                     new SimulatedHypervisor(
                                             settings.dataDir().resolve("simulated"));
                             return new Machine(
-                                    new Hypervisor(hypervisor, new UnsupportedReplication(), hypervisor),
+                                    new Hypervisor(
+                                            hypervisor, new UnsupportedReplication(), hypervisor),
                                     NoUplinks::new);
                         }));
         NODE.join().awaitTermination();

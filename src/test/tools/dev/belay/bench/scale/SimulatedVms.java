@@ -43,7 +43,8 @@ public final class SimulatedVms {
             SimulatedCluster.await(
                     "all VMs to start; initially running: " + initiallyRunning,
                     () ->
-                            namesInState(state -> !state.equals("Running") && !state.equals("Stopped"))
+                            namesInState(state ->
+                                            !state.equals("Running") && !state.equals("Stopped"))
                                     .isEmpty());
         }
     }

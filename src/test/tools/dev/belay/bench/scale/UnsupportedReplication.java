@@ -1,13 +1,13 @@
 package dev.belay.bench.scale;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairOperations;
@@ -29,7 +29,11 @@ final class UnsupportedReplication implements PairOperations {
 
     @Override
     public CompletionStage<PairAddress> prepareSecondary(
-            RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec spec, DiskHistory diskHistory) {
+            RunRight secondary,
+            RunRight primary,
+            PairPurpose purpose,
+            VmSpec spec,
+            DiskHistory diskHistory) {
         return unsupported();
     }
 

@@ -188,8 +188,8 @@ public final class LeaseRenewer implements AutoCloseable {
             var response = authority.renew(server, incarnation).toCompletableFuture();
             // The lease period starts at sentNanos, no matter how late the response arrives.
             var _ =
-                    response.whenComplete(
-                            (verdict, failure) -> onResponse(incarnation, sentNanos, verdict, failure));
+                    response.whenComplete((verdict, failure) ->
+                            onResponse(incarnation, sentNanos, verdict, failure));
             var _ =
                     response.copy()
                             .orTimeout(IN_FLIGHT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)

@@ -13,7 +13,11 @@ public final class ApiExposureTracker extends PeerPoller<Boolean> {
     private volatile boolean localApiOpen;
 
     public ApiExposureTracker(NodeDirectory directory, int livenessPort, boolean localApiOpen) {
-        super(directory, livenessPort, LivenessPort.API_ACCESS_REQUEST, EvictionPolicy.IF_UNREACHABLE_OR_INVALID);
+        super(
+                directory,
+                livenessPort,
+                LivenessPort.API_ACCESS_REQUEST,
+                EvictionPolicy.IF_UNREACHABLE_OR_INVALID);
         this.localApiOpen = localApiOpen;
     }
 
@@ -32,6 +36,8 @@ public final class ApiExposureTracker extends PeerPoller<Boolean> {
     @Override
     Optional<Boolean> onReply(ServerName peer, String reply, Duration roundTrip) {
         boolean isOpen = reply.equals(LivenessPort.API_OPEN_REPLY);
-        return isOpen || reply.equals(LivenessPort.API_PROTECTED_REPLY) ? Optional.of(isOpen) : Optional.empty();
+        return isOpen || reply.equals(LivenessPort.API_PROTECTED_REPLY)
+                ? Optional.of(isOpen)
+                : Optional.empty();
     }
 }

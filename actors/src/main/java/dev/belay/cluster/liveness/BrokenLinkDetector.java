@@ -24,18 +24,22 @@ final class BrokenLinkDetector {
 
     /**
      * Updates the set of broken links from the current reachability.
+     *
      * @param observersByUnreachable for each unreachable node, the nodes that cannot reach it
      * @param respondingNodes the nodes that are reachable from at least one node in the majority
-     * partition
+     *     partition
      * @param now the time on a monotonic clock
      * @return for each node, the peers to which its link is broken
      */
     Map<ServerName, List<ServerName>> update(
-            Map<ServerName, Set<ServerName>> observersByUnreachable, Set<ServerName> respondingNodes, Duration now) {
+            Map<ServerName, Set<ServerName>> observersByUnreachable,
+            Set<ServerName> respondingNodes,
+            Duration now) {
         var brokenLinks = new HashSet<Link>();
         observersByUnreachable.forEach((unreachableNode, observers) ->
                 observers.forEach(observer -> {
-                    if (respondingNodes.contains(unreachableNode) && respondingNodes.contains(observer)) {
+                    if (respondingNodes.contains(unreachableNode)
+                            && respondingNodes.contains(observer)) {
                         brokenLinks.add(new Link(unreachableNode, observer));
                         brokenLinks.add(new Link(observer, unreachableNode));
                     }

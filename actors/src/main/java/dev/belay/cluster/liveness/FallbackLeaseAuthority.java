@@ -1,10 +1,10 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.NodeDirectory;
-import dev.belay.cluster.lease.LeaseAuthority;
 import static dev.belay.cluster.liveness.LivenessPort.ASCII;
 import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
 
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.lease.LeaseAuthority;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.io.IOException;
@@ -104,10 +104,12 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         return verdict;
     }
 
-    private Verdict requestBlocking(NodeDirectory.Node voter, ServerName server, Incarnation incarnation)
+    private Verdict requestBlocking(
+            NodeDirectory.Node voter, ServerName server, Incarnation incarnation)
             throws IOException {
         try (var connection = new Socket()) {
-            connection.connect(new InetSocketAddress(voter.address(), livenessPort), CONNECT_TIMEOUT_MILLIS);
+            connection.connect(
+                    new InetSocketAddress(voter.address(), livenessPort), CONNECT_TIMEOUT_MILLIS);
             connection.setTcpNoDelay(true);
             connection.setSoTimeout(REPLY_TIMEOUT_MILLIS);
             long id = requestIds.incrementAndGet();
@@ -129,7 +131,8 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
     /**
      * Returns a stage that completes with the first verdict, and fails only if all requests fail.
      */
-    private static CompletionStage<Verdict> firstSuccessful(List<CompletionStage<Verdict>> requests) {
+    private static CompletionStage<Verdict> firstSuccessful(
+            List<CompletionStage<Verdict>> requests) {
         var result = new CompletableFuture<Verdict>();
         if (requests.isEmpty()) {
             result.completeExceptionally(new IOException("no other nodes are known yet"));

@@ -36,10 +36,10 @@ import org.slf4j.LoggerFactory;
  * journal and the Pekko cluster, and uses dedicated threads so that it replies even under load.
  * Connected peers notice immediately when the process exits.
  *
- * <p>A node that has just started uses the ports of other nodes to renew its lease (its permission to
- * run VMs) until its own journal is up. After a partition, the port also notifies a node promptly that
- * it was removed from the cluster. Pekko's connections are too slow for that, because their retry
- * delay is about as long as the partition was.
+ * <p>A node that has just started uses the ports of other nodes to renew its lease (its permission
+ * to run VMs) until its own journal is up. After a partition, the port also notifies a node
+ * promptly that it was removed from the cluster. Pekko's connections are too slow for that, because
+ * their retry delay is about as long as the partition was.
  *
  * <p>Each request (left) and each reply (right) is one line of ASCII:
  *
@@ -57,7 +57,6 @@ import org.slf4j.LoggerFactory;
  *  belay/1 machine VM EPOCH              belay/1 machine TYPE
  *  (anything else, or no quorum)         belay/1 refused REASON
  * </pre>
- *
  */
 public final class LivenessPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessPort.class);
@@ -79,6 +78,7 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * The liveness ports on each node's cluster address.
+     *
      * @param node the port on which the node process listens
      * @param replicas the port on which the watchdogs of the VM processes listen
      */
@@ -86,10 +86,12 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * The reply to a status request ({@code look}).
+     *
      * @param runId distinguishes successive processes of the same node
      * @param leaseMillis the remaining lease time, or 0 if the node has no valid lease
      */
-    public record StatusReply(ServerName name, String runId, Incarnation incarnation, long leaseMillis) {
+    public record StatusReply(
+            ServerName name, String runId, Incarnation incarnation, long leaseMillis) {
         String toLine() {
             // String.format is too slow for a reply that is sent several times per second.
             return PROTOCOL
@@ -122,12 +124,17 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * The reply to a {@code time} request.
+     *
      * @param clockMillis the wall clock in milliseconds since 1970
      */
     record TimeReply(long clockMillis, DisarmCountdown.Remaining disarmRemaining) {
         String toLine() {
             return "%s %d %d %d"
-                    .formatted(TIME_REQUEST, clockMillis, disarmRemaining.number(), disarmRemaining.duration().toMillis());
+                    .formatted(
+                            TIME_REQUEST,
+                            clockMillis,
+                            disarmRemaining.number(),
+                            disarmRemaining.duration().toMillis());
         }
 
         /** Parses the output of {@link #toLine}, and returns empty for any other input. */
@@ -154,12 +161,19 @@ public final class LivenessPort implements AutoCloseable {
     private final Map<String, UnaryOperator<String>> handlers = new ConcurrentHashMap<>();
     private volatile @Nullable LeaseAuthority leaseAuthority;
 
-    private LivenessPort(ServerSocket serverSocket, Supplier<StatusReply> statusSupplier, DisarmCountdown disarmCountdown) {
+    private LivenessPort(
+            ServerSocket serverSocket,
+            Supplier<StatusReply> statusSupplier,
+            DisarmCountdown disarmCountdown) {
         this.serverSocket = serverSocket;
         this.statusSupplier = statusSupplier;
         register(PROTOCOL + " look", _ -> statusSupplier.get().toLine());
         register(PROTOCOL + " renew ", line -> onRenewRequest(line.split(" ")));
-        register(TIME_REQUEST, _ -> new TimeReply(System.currentTimeMillis(), disarmCountdown.remaining()).toLine());
+        register(
+                TIME_REQUEST,
+                _ ->
+                        new TimeReply(System.currentTimeMillis(), disarmCountdown.remaining())
+                                .toLine());
         // The node replaces these default handlers later.
         register(SHUTDOWN_STATUS_REQUEST, _ -> SHUTDOWN_STATUS_REQUEST + " NO");
         register(NodeReport.REQUEST, _ -> NodeReport.REQUEST + " UNKNOWN");
@@ -179,10 +193,14 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * Binds the port and starts serving requests.
+     *
      * @throws IOException if the address is not local or the port is in use
      */
     public static LivenessPort open(
-            String address, int port, Supplier<StatusReply> statusSupplier, DisarmCountdown disarmCountdown)
+            String address,
+            int port,
+            Supplier<StatusReply> statusSupplier,
+            DisarmCountdown disarmCountdown)
             throws IOException {
         var serverSocket = new ServerSocket();
         try {
@@ -227,7 +245,9 @@ public final class LivenessPort implements AutoCloseable {
         // Versions that this build does not support have no handler and are refused.
         for (int i = ClusterVersion.FIRST + 1; i <= ClusterVersion.NEWEST; i++) {
             int version = i;
-            register(VersionAnnouncement.formatRequest(i), line -> onVersionAnnouncement(line, version, listener));
+            register(
+                    VersionAnnouncement.formatRequest(i),
+                    line -> onVersionAnnouncement(line, version, listener));
         }
     }
 

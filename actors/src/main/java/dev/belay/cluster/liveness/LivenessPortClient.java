@@ -1,8 +1,8 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.NodeDirectory;
 import static dev.belay.cluster.liveness.LivenessPort.ASCII;
 
+import dev.belay.cluster.NodeDirectory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

@@ -1,9 +1,9 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.NodeDirectory;
 import static dev.belay.cluster.liveness.LivenessPort.ASCII;
 import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
 
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.server.ServerLiveness.ConnectResult;
 import dev.belay.os.Await;
 import java.io.BufferedReader;
@@ -33,9 +33,13 @@ final class LivenessProbe {
     interface Listener {
         /**
          * Handles a probe result.
+         *
          * @param status the status that the node process reported, if it responded
          */
-        void onResult(ConnectResult nodeResult, ConnectResult watchdogResult, Optional<LivenessPort.StatusReply> status);
+        void onResult(
+                ConnectResult nodeResult,
+                ConnectResult watchdogResult,
+                Optional<LivenessPort.StatusReply> status);
 
         default void onResult(ConnectResult nodeResult, ConnectResult watchdogResult) {
             onResult(nodeResult, watchdogResult, Optional.empty());
@@ -64,6 +68,7 @@ final class LivenessProbe {
 
     /**
      * Starts probing the server.
+     *
      * @param removedUid supplies the server's member UID if the cluster has removed it
      * @return a callback that stops the probe
      */

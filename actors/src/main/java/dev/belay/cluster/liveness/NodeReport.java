@@ -13,9 +13,10 @@ import java.util.stream.Stream;
 /**
  * Node-local status that other nodes fetch through the {@link LivenessPort}. Failover does not
  * depend on it.
+ *
  * @param console the external URL of the node's web console; may be empty
  * @param hasUndeliveredAlerts whether alerts are still queued on this node. If this node fails,
- * another node has to send them
+ *     another node has to send them
  */
 public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Concern> problems) {
 

@@ -16,7 +16,8 @@ public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
 
     private final Supplier<NodeReport> localReport;
 
-    public NodeReports(NodeDirectory directory, int livenessPort, Supplier<NodeReport> localReport) {
+    public NodeReports(
+            NodeDirectory directory, int livenessPort, Supplier<NodeReport> localReport) {
         super(directory, livenessPort, NodeReport.REQUEST, EvictionPolicy.NEVER);
         this.localReport = localReport;
     }
@@ -28,7 +29,9 @@ public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
     public Optional<NodeReport> reportOf(ServerName node) {
         return node.equals(directory.self())
                 ? Optional.of(localReport.get())
-                : cached(node).filter(received -> !received.receivedAt().isOlderThan(RETENTION)).map(ReceivedReport::report);
+                : cached(node)
+                        .filter(received -> !received.receivedAt().isOlderThan(RETENTION))
+                        .map(ReceivedReport::report);
     }
 
     @Override

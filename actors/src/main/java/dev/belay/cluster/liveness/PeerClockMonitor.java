@@ -20,7 +20,8 @@ public final class PeerClockMonitor extends PeerPoller<Duration> {
 
     private final DisarmCountdown disarmCountdown;
 
-    public PeerClockMonitor(NodeDirectory directory, int livenessPort, DisarmCountdown disarmCountdown) {
+    public PeerClockMonitor(
+            NodeDirectory directory, int livenessPort, DisarmCountdown disarmCountdown) {
         super(directory, livenessPort, LivenessPort.TIME_REQUEST, EvictionPolicy.IF_UNREACHABLE);
         this.disarmCountdown = disarmCountdown;
     }
@@ -38,7 +39,8 @@ public final class PeerClockMonitor extends PeerPoller<Duration> {
         long midpointMillis = System.currentTimeMillis() - roundTrip.toMillis() / 2;
         return LivenessPort.TimeReply.parse(reply)
                 .map(time -> {
-                    disarmCountdown.start(time.disarmRemaining().number(), time.disarmRemaining().duration());
+                    disarmCountdown.start(
+                            time.disarmRemaining().number(), time.disarmRemaining().duration());
                     var skew = Duration.ofMillis(time.clockMillis() - midpointMillis);
                     warnOfNewSkew(peer, skew);
                     return skew;

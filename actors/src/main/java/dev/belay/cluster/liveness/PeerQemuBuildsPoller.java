@@ -19,7 +19,8 @@ import java.util.stream.Stream;
  * the serving side of those requests. An unreachable server's last report stays valid, because the
  * server is expected to return with the same builds.
  */
-public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.Inventory> implements PeerQemuBuilds {
+public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.Inventory>
+        implements PeerQemuBuilds {
     private static final String BUILDS_REQUEST = LivenessPort.PROTOCOL + " qemus";
     private static final String VM_BUILD_PREFIX = LivenessPort.PROTOCOL + " qemu ";
     private static final String MACHINE_TYPE_PREFIX = LivenessPort.PROTOCOL + " machine ";
@@ -51,15 +52,20 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
 
     @Override
     public Optional<String> buildOf(RunRight replica) {
-        return directory.node(replica.server()).flatMap(node -> queryReplica(node, VM_BUILD_PREFIX, replica));
+        return directory
+                .node(replica.server())
+                .flatMap(node -> queryReplica(node, VM_BUILD_PREFIX, replica));
     }
 
     @Override
     public Optional<String> machineType(RunRight replica) {
-        return directory.node(replica.server()).flatMap(node -> queryReplica(node, MACHINE_TYPE_PREFIX, replica));
+        return directory
+                .node(replica.server())
+                .flatMap(node -> queryReplica(node, MACHINE_TYPE_PREFIX, replica));
     }
 
-    private Optional<String> queryReplica(NodeDirectory.Node node, String prefix, RunRight replica) {
+    private Optional<String> queryReplica(
+            NodeDirectory.Node node, String prefix, RunRight replica) {
         try {
             var request = prefix + replica.vm() + " " + replica.epoch().value();
             var tokens = LivenessPortClient.query(node, port, request).split(" ");
@@ -80,7 +86,14 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
     }
 
     static void registerHandlers(LivenessPort livenessPort, QemuBuilds localBuilds) {
-        livenessPort.register(BUILDS_REQUEST, _ -> BUILDS_REQUEST + " " + formatBuilds(localBuilds.usableBuilds()) + " " + formatBuilds(localBuilds.runningBuilds()));
+        livenessPort.register(
+                BUILDS_REQUEST,
+                _ ->
+                        BUILDS_REQUEST
+                                + " "
+                                + formatBuilds(localBuilds.usableBuilds())
+                                + " "
+                                + formatBuilds(localBuilds.runningBuilds()));
         livenessPort.register(VM_BUILD_PREFIX, line -> onReplicaQuery(line, localBuilds));
         livenessPort.register(MACHINE_TYPE_PREFIX, line -> onReplicaQuery(line, localBuilds));
     }
@@ -102,7 +115,9 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
     }
 
     private static String formatBuilds(Collection<String> builds) {
-        return builds.isEmpty() ? EMPTY_TOKEN : String.join(",", builds.stream().limit(MAX_BUILDS_PER_LIST).toList());
+        return builds.isEmpty()
+                ? EMPTY_TOKEN
+                : String.join(",", builds.stream().limit(MAX_BUILDS_PER_LIST).toList());
     }
 
     private static List<String> parseBuilds(String token) {

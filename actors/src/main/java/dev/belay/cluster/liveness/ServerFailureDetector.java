@@ -57,7 +57,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
      * Subscribes to a server's status. The listener is notified repeatedly while the server is
      * unresponsive, and once when it responds.
      */
-    public record Subscribe(ServerName server, ActorRef<Notification> listener) implements Message {}
+    public record Subscribe(ServerName server, ActorRef<Notification> listener)
+            implements Message {}
 
     record CheckServers() implements Message {}
 
@@ -72,17 +73,20 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     /**
      * The server has responded to this node again, or for the first time.
+     *
      * @param incarnation the generation number that the server reported. It is empty if only Pekko
-     * heartbeats arrived. In that case the server still runs the same process as before it became
-     * unreachable
+     *     heartbeats arrived. In that case the server still runs the same process as before it
+     *     became unreachable
      */
-    public record ServerResponded(ServerName server, Optional<Incarnation> incarnation) implements Notification {}
+    public record ServerResponded(ServerName server, Optional<Incarnation> incarnation)
+            implements Notification {}
 
     /**
      * The server is unresponsive, or has been without a lease (its permission to run VMs) for too
      * long.
+     *
      * @param vanishedCount the number of servers that vanished at about the same time. It includes
-     * this server, and servers that have only just returned
+     *     this server, and servers that have only just returned
      * @param totalCount the number of vanished servers plus the number of responding servers
      * @param processDead whether connections to the server's node process are refused
      * @param silentFor the time since anything was last received from the server
@@ -130,8 +134,9 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     /**
      * Creates the actor's behavior.
+     *
      * @param massFailureWindow the maximum time between two server failures that count as
-     * simultaneous
+     *     simultaneous
      */
     public static Behavior<Message> create(
             NodeDirectory directory,
@@ -142,7 +147,13 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers ->
                         new ServerFailureDetector(
-                                context, timers, directory, timeouts, massFailureWindow, ports, model)));
+                                context,
+                                timers,
+                                directory,
+                                timeouts,
+                                massFailureWindow,
+                                ports,
+                                model)));
     }
 
     private ServerFailureDetector(
@@ -198,8 +209,12 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                 () -> Optional.ofNullable(removedUids.get(server.name())),
                 (nodeResult, watchdogResult, status) -> {
                     reconnectingServers.onProbeResult(
-                            server.address(), nodeResult, status.map(LivenessPort.StatusReply::runId), now().monotonic());
-                    self.tell(new ProbeCompleted(server.name(), nodeResult, watchdogResult, status));
+                            server.address(),
+                            nodeResult,
+                            status.map(LivenessPort.StatusReply::runId),
+                            now().monotonic());
+                    self.tell(
+                            new ProbeCompleted(server.name(), nodeResult, watchdogResult, status));
                 });
     }
 
@@ -227,10 +242,15 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                 // The result was in flight when the server left the cluster.
             }
             case ProbeCompleted(var server, var nodeResult, var watchdogResult, var status) -> {
-                updateLiveness(server, liveness(server).withProbeResults(nodeResult, watchdogResult, now()));
+                updateLiveness(
+                        server,
+                        liveness(server).withProbeResults(nodeResult, watchdogResult, now()));
                 missingLeaseDetector.update(
-                        server, status.filter(this::lacksLeaseDespiteQuorum).isPresent(), now().monotonic());
-                status.ifPresent(reply -> notifyResponded(server, Optional.of(reply.incarnation())));
+                        server,
+                        status.filter(this::lacksLeaseDespiteQuorum).isPresent(),
+                        now().monotonic());
+                status.ifPresent(
+                        reply -> notifyResponded(server, Optional.of(reply.incarnation())));
                 // Rereads the heartbeat status after each probe so that no verdict rests on stale
                 // heartbeats.
                 checkServers();
@@ -244,7 +264,10 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         // itself publishes the event at that moment.
         if (!selfDownedPublished && cluster.selfMember().status() == MemberStatus.down()) {
             selfDownedPublished = true;
-            getContext().getSystem().eventStream().tell(new EventStream.Publish<>(new SelfDowned()));
+            getContext()
+                    .getSystem()
+                    .eventStream()
+                    .tell(new EventStream.Publish<>(new SelfDowned()));
         }
         if (cluster.selfMember().status() != MemberStatus.up()) {
             return;
@@ -271,11 +294,13 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             }
         }
         model.updateReachability(reachable, responding);
-        model.updateBrokenLinks(brokenLinkDetector.update(observersByUnreachable(), responding, now().monotonic()));
+        model.updateBrokenLinks(
+                brokenLinkDetector.update(observersByUnreachable(), responding, now().monotonic()));
         reachable.forEach(server -> notifyResponded(server, Optional.empty()));
         for (var server : directory.servers()) {
             var name = server.name();
-            updateLiveness(name, liveness(name).withHeartbeatStatus(responding.contains(name), now()));
+            updateLiveness(
+                    name, liveness(name).withHeartbeatStatus(responding.contains(name), now()));
         }
         directory.servers().forEach(server -> notifyIfLost(server.name()));
     }
@@ -295,7 +320,10 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         removedUids.keySet().removeAll(currentMembers.keySet());
         var now = now().monotonic();
         lastKnownAddresses.forEach((name, member) -> {
-            var since = currentMembers.containsKey(name) ? now : absentSince.computeIfAbsent(name, _ -> now);
+            var since =
+                    currentMembers.containsKey(name)
+                            ? now
+                            : absentSince.computeIfAbsent(name, _ -> now);
             if (now.minus(since).compareTo(REMOVAL_GRACE_PERIOD) > 0) {
                 removedUids.put(name, member.longUid());
             }
@@ -326,7 +354,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                                         observersByNode.put(
                                                 node,
                                                 CollectionConverters.asJava(observers).stream()
-                                                        .flatMap(observer -> nameOf(observer).stream())
+                                                        .flatMap(observer ->
+                                                                nameOf(observer).stream())
                                                         .collect(Collectors.toSet()))));
         return observersByNode;
     }
@@ -400,14 +429,17 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                             "%s is responding but has had no lease for %d s"
                                     .formatted(server, timeouts.absent().toSeconds())));
         }
-        var count = VanishedServerCount.of(server, livenessByServer, model.servers(), now, massFailureWindow);
+        var count =
+                VanishedServerCount.of(
+                        server, livenessByServer, model.servers(), now, massFailureWindow);
         return Optional.of(
                 new ServerLost(
                         server,
                         evidence,
                         count.vanished(),
                         count.total(),
-                        verdict instanceof ServerLiveness.Verdict.Lost lostVerdict && lostVerdict.isProcessDead(),
+                        verdict instanceof ServerLiveness.Verdict.Lost lostVerdict
+                                && lostVerdict.isProcessDead(),
                         liveness.silenceDuration(now)));
     }
 

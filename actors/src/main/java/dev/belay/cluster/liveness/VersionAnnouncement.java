@@ -21,9 +21,11 @@ public final class VersionAnnouncement {
 
     /**
      * Requests that all other nodes record the version.
+     *
      * @return the nodes that did not confirm
      */
-    public static List<ServerName> announce(NodeDirectory directory, int livenessPort, int version) {
+    public static List<ServerName> announce(
+            NodeDirectory directory, int livenessPort, int version) {
         return directory.nodes().stream()
                 .filter(node -> !node.name().equals(directory.self()))
                 .filter(node -> !announceTo(node, livenessPort, version))
@@ -33,7 +35,8 @@ public final class VersionAnnouncement {
 
     private static boolean announceTo(NodeDirectory.Node node, int livenessPort, int version) {
         try {
-            return LivenessPortClient.query(node, livenessPort, formatRequest(version)).equals(formatRequest(version));
+            return LivenessPortClient.query(node, livenessPort, formatRequest(version))
+                    .equals(formatRequest(version));
         } catch (IOException _) {
             return false;
         }

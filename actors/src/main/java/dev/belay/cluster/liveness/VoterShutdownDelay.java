@@ -15,11 +15,15 @@ import org.slf4j.LoggerFactory;
  * Several machines may shut down together, for example on a UPS signal. Without the delay, the
  * cluster would lose quorum while guests are still powering off. Those guests would be paused, and
  * killed half a minute later.
+ *
  * @param runsVms tests whether a server runs any VMs, according to this node's state
  * @param peerPort the liveness port of the other nodes
  */
 public record VoterShutdownDelay(
-        NodeDirectory directory, Predicate<ServerName> runsVms, LivenessPort livenessPort, int peerPort) {
+        NodeDirectory directory,
+        Predicate<ServerName> runsVms,
+        LivenessPort livenessPort,
+        int peerPort) {
     private static final Logger LOG = LoggerFactory.getLogger(VoterShutdownDelay.class);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
@@ -45,8 +49,11 @@ public record VoterShutdownDelay(
         var loggedReason = DelayReason.NONE;
         while (true) {
             var reason = delayReason();
-            var maxDelay = reason == DelayReason.QUORUM_NEEDED ? PEER_SHUTDOWN_GRACE_PERIOD : timeout;
-            if (reason == DelayReason.NONE || startedAt.isOlderThan(maxDelay) || startedAt.isOlderThan(timeout)) {
+            var maxDelay =
+                    reason == DelayReason.QUORUM_NEEDED ? PEER_SHUTDOWN_GRACE_PERIOD : timeout;
+            if (reason == DelayReason.NONE
+                    || startedAt.isOlderThan(maxDelay)
+                    || startedAt.isOlderThan(timeout)) {
                 return;
             }
             if (reason != loggedReason) {
@@ -73,11 +80,15 @@ public record VoterShutdownDelay(
             }
             try {
                 boolean shuttingDown =
-                        LivenessPortClient.query(node, peerPort, LivenessPort.SHUTDOWN_STATUS_REQUEST)
+                        LivenessPortClient.query(
+                                        node, peerPort, LivenessPort.SHUTDOWN_STATUS_REQUEST)
                                 .equals(LivenessPort.SHUTTING_DOWN_REPLY);
                 remainingVoters += node.voter() && !shuttingDown ? 1 : 0;
                 if (runsVms.test(node.name()) && reason != DelayReason.GUESTS_POWERING_OFF) {
-                    reason = shuttingDown ? DelayReason.GUESTS_POWERING_OFF : DelayReason.QUORUM_NEEDED;
+                    reason =
+                            shuttingDown
+                                    ? DelayReason.GUESTS_POWERING_OFF
+                                    : DelayReason.QUORUM_NEEDED;
                 }
             } catch (IOException _) {
                 // The node is already off or unreachable, so there is no point in waiting for it.

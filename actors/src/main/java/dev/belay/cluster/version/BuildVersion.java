@@ -5,8 +5,9 @@ import java.util.stream.IntStream;
 
 /**
  * The build of Belay that a node runs. Cluster members exchange it in Pekko's {@code app-version}.
+ *
  * @param release the release name as printed by {@code belay --version}; empty for the first two
- * releases, which do not report it
+ *     releases, which do not report it
  * @param maxClusterVersion the highest cluster version that the build supports
  */
 public record BuildVersion(String release, int maxClusterVersion) {
@@ -40,7 +41,8 @@ public record BuildVersion(String release, int maxClusterVersion) {
     }
 
     public List<Integer> supportedVersions() {
-        return IntStream.rangeClosed(Math.max(ClusterVersion.FIRST, maxClusterVersion - 1), maxClusterVersion)
+        return IntStream.rangeClosed(
+                        Math.max(ClusterVersion.FIRST, maxClusterVersion - 1), maxClusterVersion)
                 .boxed()
                 .toList();
     }

@@ -41,7 +41,8 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
     }
 
     /** Returns a message for the user about the nodes that block the next cluster version. */
-    public static String describeBlockingNodes(List<ServerName> blockingNodes, Map<ServerName, BuildVersion> builds) {
+    public static String describeBlockingNodes(
+            List<ServerName> blockingNodes, Map<ServerName, BuildVersion> builds) {
         return blockingNodes.stream()
                 .map(node -> {
                     var build = builds.get(node);
@@ -74,7 +75,9 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
                         .getHost()
                         .flatMap(directory::nodeAt)
                         .ifPresent(node ->
-                                builds.put(node.name(), BuildVersion.parse(member.appVersion().version())));
+                                builds.put(
+                                        node.name(),
+                                        BuildVersion.parse(member.appVersion().version())));
             }
         }
         return builds;

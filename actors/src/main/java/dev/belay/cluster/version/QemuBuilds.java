@@ -53,6 +53,7 @@ public interface QemuBuilds {
 
     /**
      * Returns a VM's build, or empty if the VM is not running on this server with a packaged build.
+     *
      * @param epoch identifies the instance of the VM
      */
     Optional<String> buildOf(VmName vm, Epoch epoch);

@@ -10,14 +10,16 @@ import java.util.Optional;
 /**
  * Determines when to upgrade the cluster version. The upgrade is irreversible, so it is due only
  * after all nodes have supported the next version for some time.
+ *
  * @param supportedSince the monotonic time since which all nodes have supported it; empty while any
- * node is unreachable or runs an older build
+ *     node is unreachable or runs an older build
  */
 public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     public static final VersionUpgradeTimer NOT_STARTED = new VersionUpgradeTimer(Optional.empty());
 
     /**
      * Starts, keeps or resets the timer according to the current builds.
+     *
      * @param builds the builds of the nodes that are up
      */
     public VersionUpgradeTimer update(
@@ -40,14 +42,20 @@ public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
      * therefore upgrades in a single step.
      */
     public static int targetVersion(Collection<BuildVersion> builds) {
-        return builds.stream().mapToInt(BuildVersion::maxClusterVersion).reduce(ClusterVersion.NEWEST, Math::min);
+        return builds.stream()
+                .mapToInt(BuildVersion::maxClusterVersion)
+                .reduce(ClusterVersion.NEWEST, Math::min);
     }
 
     /** Returns the nodes that are unreachable or do not support the next version. */
     public static List<ServerName> blockingNodes(
-            int currentVersion, Collection<ServerName> nodes, Map<ServerName, BuildVersion> builds) {
+            int currentVersion,
+            Collection<ServerName> nodes,
+            Map<ServerName, BuildVersion> builds) {
         return nodes.stream()
-                .filter(node -> !builds.containsKey(node) || builds.get(node).maxClusterVersion() <= currentVersion)
+                .filter(node ->
+                        !builds.containsKey(node)
+                                || builds.get(node).maxClusterVersion() <= currentVersion)
                 .toList();
     }
 }

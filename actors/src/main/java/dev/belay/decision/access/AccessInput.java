@@ -9,27 +9,43 @@ import java.time.Duration;
  */
 public sealed interface AccessInput {
     /** Creates a user, who then sets a password with the invitation code. */
-    record AddUser(String name, @WireName("may") Permissions permissions, SecretHash invitation) implements AccessInput {}
+    record AddUser(String name, @WireName("may") Permissions permissions, SecretHash invitation)
+            implements AccessInput {}
 
     record RemoveUser(String name) implements AccessInput {}
 
     /**
      * Redeems an invitation code to set a password, and logs the user in.
+     *
      * @param clientName the machine or browser that logs in
      */
-    record ChoosePassword(SecretHash invitation, SecretHash password, @WireName("from") String clientName, @WireName("word") SecretHash sessionSecret)
+    record ChoosePassword(
+            SecretHash invitation,
+            SecretHash password,
+            @WireName("from") String clientName,
+            @WireName("word") SecretHash sessionSecret)
             implements AccessInput {}
 
     /**
      * Opens a session. The caller must have verified the user's password.
+     *
      * @param password the stored hash that was used for that check. The login fails if the hash has
-     * changed since
+     *     changed since
      */
-    record LogIn(String name, SecretHash password, @WireName("from") String clientName, @WireName("word") SecretHash sessionSecret) implements AccessInput {}
+    record LogIn(
+            String name,
+            SecretHash password,
+            @WireName("from") String clientName,
+            @WireName("word") SecretHash sessionSecret)
+            implements AccessInput {}
 
     record LogOut(@WireName("word") SecretHash sessionSecret) implements AccessInput {}
 
-    record IssueToken(String name, @WireName("may") Permissions permissions, @WireName("length") Duration lifetime, @WireName("word") SecretHash secret)
+    record IssueToken(
+            String name,
+            @WireName("may") Permissions permissions,
+            @WireName("length") Duration lifetime,
+            @WireName("word") SecretHash secret)
             implements AccessInput {}
 
     record RemoveToken(String name) implements AccessInput {}
@@ -39,9 +55,14 @@ public sealed interface AccessInput {
 
     /**
      * Replaces a user's password and revokes their other sessions.
+     *
      * @param oldPassword the stored hash that was used to verify the old password
      * @param sessionSecret identifies the session that stays valid
      */
-    record ChangePassword(String name, @WireName("old") SecretHash oldPassword, @WireName("password") SecretHash newPassword, @WireName("word") SecretHash sessionSecret)
+    record ChangePassword(
+            String name,
+            @WireName("old") SecretHash oldPassword,
+            @WireName("password") SecretHash newPassword,
+            @WireName("word") SecretHash sessionSecret)
             implements AccessInput {}
 }

@@ -66,7 +66,11 @@ public final class AccessStateMachine {
                     accounts.user(name).isPresent()
                             ? accepted(new UserRemoved(at, name))
                             : rejected(Reason.NOT_FOUND, "No such user: " + name);
-            case AccessInput.ChoosePassword(var invitation, var password, var clientName, var sessionSecret) ->
+            case AccessInput.ChoosePassword(
+                            var invitation,
+                            var password,
+                            var clientName,
+                            var sessionSecret) ->
                     accounts.findInvitedUser(invitation, at)
                             .map(user ->
                                     accepted(
@@ -114,7 +118,8 @@ public final class AccessStateMachine {
             Accounts accounts, Instant at, AccessInput.ChangePassword change) {
         var user =
                 accounts.user(change.name())
-                        .filter(account -> account.password().equals(Optional.of(change.oldPassword())));
+                        .filter(account ->
+                                account.password().equals(Optional.of(change.oldPassword())));
         if (user.isEmpty()) {
             return rejected(Reason.CONFLICT, "The account was changed meanwhile. Try again");
         }
@@ -137,24 +142,29 @@ public final class AccessStateMachine {
     private static Decision<AccessEvent, Void> issueToken(
             Accounts accounts, Instant at, AccessInput.IssueToken token) {
         var lifetime = token.lifetime();
-        if (lifetime.compareTo(Duration.ofMinutes(1)) < 0 || lifetime.compareTo(MAX_TOKEN_LIFETIME) > 0) {
+        if (lifetime.compareTo(Duration.ofMinutes(1)) < 0
+                || lifetime.compareTo(MAX_TOKEN_LIFETIME) > 0) {
             return rejected(
                     Reason.UNSUPPORTED,
                     "Token lifetime must be between 1 minute and %d days"
                             .formatted(MAX_TOKEN_LIFETIME.toDays()));
         }
-        return validateNewAccount(accounts, token.name(), token.permissions(), accounts.tokens().size())
+        return validateNewAccount(
+                        accounts, token.name(), token.permissions(), accounts.tokens().size())
                 .<Decision<AccessEvent, Void>>map(rejection -> rejection)
                 .orElseGet(() ->
                         accepted(
                                 new TokenIssued(
                                         at,
-                                        new Credential(token.name(), token.secret(), at.plus(lifetime)),
+                                        new Credential(
+                                                token.name(), token.secret(), at.plus(lifetime)),
                                         token.permissions())));
     }
 
-    private static LoggedIn loginEvent(Instant at, String name, String clientName, SecretHash sessionSecret) {
-        return new LoggedIn(at, name, new Credential(clientName, sessionSecret, at.plus(LOGIN_LIFETIME)));
+    private static LoggedIn loginEvent(
+            Instant at, String name, String clientName, SecretHash sessionSecret) {
+        return new LoggedIn(
+                at, name, new Credential(clientName, sessionSecret, at.plus(LOGIN_LIFETIME)));
     }
 
     private static Optional<Rejected<AccessEvent, Void>> validateNewAccount(
@@ -223,7 +233,8 @@ public final class AccessStateMachine {
             case PasswordSet(_, var name, var password) ->
                     updateUser(accounts, name, user -> user.with(password));
             case LoggedIn(var at, var name, var login) ->
-                    updateUser(accounts, name, user -> user.with(addLogin(user.logins(), at, login)));
+                    updateUser(
+                            accounts, name, user -> user.with(addLogin(user.logins(), at, login)));
             case LoggedOut(_, var name, var sessionSecret) ->
                     updateUser(
                             accounts,
@@ -231,10 +242,12 @@ public final class AccessStateMachine {
                             user ->
                                     user.with(
                                             user.logins().stream()
-                                                    .filter(login -> !login.secret().equals(sessionSecret))
+                                                    .filter(login ->
+                                                            !login.secret().equals(sessionSecret))
                                                     .toList()));
             case UserRemoved(_, var name) ->
-                    new Accounts(nextVersion, usersExcept(accounts, name).toList(), accounts.tokens());
+                    new Accounts(
+                            nextVersion, usersExcept(accounts, name).toList(), accounts.tokens());
             case TokenIssued(_, var credential, var permissions) ->
                     new Accounts(
                             nextVersion,
@@ -266,15 +279,23 @@ public final class AccessStateMachine {
                 accounts.tokens());
     }
 
-    private static List<Credential> addLogin(List<Credential> logins, Instant at, Credential login) {
+    private static List<Credential> addLogin(
+            List<Credential> logins, Instant at, Credential login) {
         var validLogins = logins.stream().filter(session -> session.isValid(at)).toList();
         // A browser abandons a session every time it closes. Limit each client to half of a user's
         // sessions, so that it cannot evict the sessions of other clients.
-        var sameClientLogins = validLogins.stream().filter(session -> session.name().equals(login.name())).toList();
-        var evictedLogins = sameClientLogins.subList(0, Math.max(0, sameClientLogins.size() + 1 - MAX_LOGINS_PER_USER / 2));
-        var retainedLogins = validLogins.stream().filter(session -> !evictedLogins.contains(session)).toList();
+        var sameClientLogins =
+                validLogins.stream()
+                        .filter(session -> session.name().equals(login.name()))
+                        .toList();
+        var evictedLogins =
+                sameClientLogins.subList(
+                        0, Math.max(0, sameClientLogins.size() + 1 - MAX_LOGINS_PER_USER / 2));
+        var retainedLogins =
+                validLogins.stream().filter(session -> !evictedLogins.contains(session)).toList();
         return Stream.concat(
-                        retainedLogins.stream().skip(Math.max(0, retainedLogins.size() + 1 - MAX_LOGINS_PER_USER)),
+                        retainedLogins.stream()
+                                .skip(Math.max(0, retainedLogins.size() + 1 - MAX_LOGINS_PER_USER)),
                         Stream.of(login))
                 .toList();
     }

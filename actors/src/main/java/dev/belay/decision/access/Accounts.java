@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 
 /**
  * The users and API tokens that may access the cluster.
+ *
  * @param version the number of events applied, so a higher value identifies the newer copy
  */
 public record Accounts(@WireName("changes") long version, List<User> users, List<Token> tokens) {
@@ -27,6 +28,7 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
 
     /**
      * A person's account.
+     *
      * @param password empty until the user has set a password
      * @param invitation a single-use code for setting the password
      * @param logins one session per machine or browser, oldest first
@@ -51,13 +53,16 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
     }
 
     /** An API token, which programs use instead of a password. */
-    public record Token(@WireName("pass") Credential credential, @WireName("may") Permissions permissions) {}
+    public record Token(
+            @WireName("pass") Credential credential, @WireName("may") Permissions permissions) {}
 
     /**
      * An authenticated user or program.
+     *
      * @param authMethod either "token", or "login" followed by the name of the session
      */
-    public record Identity(String name, Permissions permissions, String authMethod, Instant expiresAt) {}
+    public record Identity(
+            String name, Permissions permissions, String authMethod, Instant expiresAt) {}
 
     /**
      * Returns true once the first account has been created, even if all accounts are removed later.
@@ -78,7 +83,9 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
         return users.stream()
                 .filter(user ->
                         user.invitation()
-                                .filter(credential -> credential.secret().equals(secret) && credential.isValid(now))
+                                .filter(credential ->
+                                        credential.secret().equals(secret)
+                                                && credential.isValid(now))
                                 .isPresent())
                 .findFirst();
     }
@@ -111,7 +118,8 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
                 .findFirst();
     }
 
-    private static Identity toIdentity(Credential credential, String name, Permissions permissions, String authMethod) {
+    private static Identity toIdentity(
+            Credential credential, String name, Permissions permissions, String authMethod) {
         return new Identity(name, permissions, authMethod, credential.expiresAt());
     }
 }

@@ -5,8 +5,9 @@ import java.util.regex.Pattern;
 
 /**
  * A role and the VMs that it applies to.
+ *
  * @param vms globs for VM names, in which {@code *} matches any characters. If the list is empty,
- * the role applies to all VMs and to cluster-wide operations.
+ *     the role applies to all VMs and to cluster-wide operations.
  */
 public record Permissions(Role role, List<String> vms) {
     public static final Pattern GLOB_SYNTAX = Pattern.compile("[a-z*][a-z0-9*-]{0,39}");

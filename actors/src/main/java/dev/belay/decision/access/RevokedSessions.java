@@ -14,6 +14,7 @@ import java.util.stream.Stream;
  * <p>When the list is full, the entry with the earliest expiry is dropped. To keep that session
  * revoked, a full list also rejects every session whose expiry is no later than the earliest expiry
  * in the list.
+ *
  * @param sessions ordered by expiry, latest first
  */
 public record RevokedSessions(List<TokenSession> sessions) {

@@ -21,9 +21,10 @@ public final class SpecPermissions {
 
     /**
      * A server's file or bridge, as used by a VM.
+     *
      * @param usage how the resource is attached. Changing it requires permission too: a guest could
-     * write an image header to a raw disk, and that header could refer to other files once the
-     * disk's format is changed.
+     *     write an image header to a raw disk, and that header could refer to other files once the
+     *     disk's format is changed.
      */
     private record HostResource(String usage, String name) {}
 
@@ -32,17 +33,26 @@ public final class SpecPermissions {
 
     /**
      * Returns the reason why the user may not submit a spec, or empty if it is allowed.
+     *
      * @param currentSpec empty for a new VM
      * @param permittedVms all VMs that the user's role applies to
      */
     public static Optional<Denial> check(
-            Permissions permissions, VmSpec requestedSpec, Optional<VmSpec> currentSpec, Collection<VmSpec> permittedVms) {
+            Permissions permissions,
+            VmSpec requestedSpec,
+            Optional<VmSpec> currentSpec,
+            Collection<VmSpec> permittedVms) {
         if (permissions.isForAllVms()) {
             return Optional.empty();
         }
-        var permittedBridges = permittedVms.stream().flatMap(vm -> bridges(vm).stream()).collect(Collectors.toSet());
+        var permittedBridges =
+                permittedVms.stream()
+                        .flatMap(vm -> bridges(vm).stream())
+                        .collect(Collectors.toSet());
         return denyIfAny(
-                        difference(files(requestedSpec), currentSpec.map(SpecPermissions::files).orElse(Set.of())),
+                        difference(
+                                files(requestedSpec),
+                                currentSpec.map(SpecPermissions::files).orElse(Set.of())),
                         "Files on the servers may belong to other users, so you need the operator role for all VMs to attach or change")
                 .or(() ->
                         denyIfAny(
@@ -53,10 +63,12 @@ public final class SpecPermissions {
     private static Optional<Denial> denyIfAny(Set<HostResource> resources, String reason) {
         return resources.isEmpty()
                 ? Optional.empty()
-                : Optional.of(new Denial(reason, resources.stream().map(HostResource::name).toList()));
+                : Optional.of(
+                        new Denial(reason, resources.stream().map(HostResource::name).toList()));
     }
 
-    private static Set<HostResource> difference(Set<HostResource> requested, Set<HostResource> permitted) {
+    private static Set<HostResource> difference(
+            Set<HostResource> requested, Set<HostResource> permitted) {
         var result = new HashSet<>(requested);
         result.removeAll(permitted);
         return result;

@@ -10,7 +10,8 @@ import java.util.regex.Pattern;
  * because the session cookie is valid only with a signature.
  */
 public record TokenSession(String id, @WireName("end") Instant expiresAt) {
-    private static final Pattern TEXT_PATTERN = Pattern.compile("([a-z0-9]{1,64})-([1-9][0-9]{0,11})");
+    private static final Pattern TEXT_PATTERN =
+            Pattern.compile("([a-z0-9]{1,64})-([1-9][0-9]{0,11})");
 
     /** Reads the result of {@link #text}. */
     public static Optional<TokenSession> parse(String text) {

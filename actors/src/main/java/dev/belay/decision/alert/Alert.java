@@ -1,16 +1,20 @@
 package dev.belay.decision.alert;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.status.Concern;
+import dev.belay.model.WireName;
 import java.time.Instant;
 
 /**
  * A notification that a problem has started, worsened or ended.
+ *
  * @param concern the problem, or its last reported state if it has ended
  * @param startedAt identifies this occurrence of the problem. All alerts for one occurrence have
- * the same value. That almost always holds even if different nodes send them.
+ *     the same value. That almost always holds even if different nodes send them.
  */
-public record Alert(@WireName("occasion") Transition transition, Concern concern, @WireName("begun") Instant startedAt) {
+public record Alert(
+        @WireName("occasion") Transition transition,
+        Concern concern,
+        @WireName("begun") Instant startedAt) {
     public enum Transition {
         OPENED,
         WORSENED,

@@ -4,10 +4,10 @@ import dev.belay.decision.alert.Alert.Transition;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.status.VmCondition;
-import dev.belay.decision.status.ValidityPeriod;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
+import dev.belay.decision.status.ValidityPeriod;
+import dev.belay.decision.status.VmCondition;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.Map;
@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 /**
  * Decides whether a problem has really ended when it disappears from the problem list. It may
  * merely be hidden by a worse problem.
+ *
  * @param reportingNodes the nodes that have reported their local problems
  */
 public record AlertResolution(
@@ -50,17 +51,27 @@ public record AlertResolution(
                             .map(plan -> plan.lastSuccess().isPresent() ? RESOLVED : STILL_OPEN)
                             .orElse(CLOSED);
             case DRILL -> drills.schedule().isEmpty() ? CLOSED : nodeOutcome(subject);
-            case NETWORK -> cluster.nodes().stream().allMatch(AlertResolution::isResponding) ? RESOLVED : STILL_OPEN;
+            case NETWORK ->
+                    cluster.nodes().stream().allMatch(AlertResolution::isResponding)
+                            ? RESOLVED
+                            : STILL_OPEN;
             case ACCESS ->
-                    concern.id().startsWith(ValidityPeriod.CERTIFICATE_ID_PREFIX) ? selfReportedOutcome(subject) : RESOLVED;
+                    concern.id().startsWith(ValidityPeriod.CERTIFICATE_ID_PREFIX)
+                            ? selfReportedOutcome(subject)
+                            : RESOLVED;
             case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> nodeOutcome(subject);
-            case ALERTS -> concern.id().startsWith(HEARTBEAT_ID_PREFIX) ? RESOLVED : selfReportedOutcome(subject);
+            case ALERTS ->
+                    concern.id().startsWith(HEARTBEAT_ID_PREFIX)
+                            ? RESOLVED
+                            : selfReportedOutcome(subject);
         };
     }
 
     private Optional<Transition> selfReportedOutcome(String nodeName) {
         return nodeOutcome(nodeName)
-                .filter(transition -> transition == Transition.CLOSED || reportingNodes.contains(new ServerName(nodeName)));
+                .filter(transition ->
+                        transition == Transition.CLOSED
+                                || reportingNodes.contains(new ServerName(nodeName)));
     }
 
     private Optional<Transition> nodeOutcome(String nodeName) {
@@ -79,11 +90,14 @@ public record AlertResolution(
 
         var result = RESOLVED;
         for (var vm :
-                Stream.concat(concern.downVms().stream(), concern.unprotectedVms().stream()).toList()) {
+                Stream.concat(concern.downVms().stream(), concern.unprotectedVms().stream())
+                        .toList()) {
             var condition = conditions.getOrDefault(vm, VmCondition.OFF);
             if (condition == VmCondition.OFF) {
                 result = CLOSED;
-            } else if (concern.downVms().contains(vm) ? !condition.isUp() : condition != VmCondition.PROTECTED) {
+            } else if (concern.downVms().contains(vm)
+                    ? !condition.isUp()
+                    : condition != VmCondition.PROTECTED) {
                 return STILL_OPEN;
             }
         }

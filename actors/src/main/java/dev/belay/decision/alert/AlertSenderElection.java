@@ -12,8 +12,9 @@ public final class AlertSenderElection {
 
     /**
      * Returns this node's role in sending alerts.
+     *
      * @param isViewCurrent whether this node's view of the cluster is up to date, which requires a
-     * quorum
+     *     quorum
      * @param reachable the other nodes that this node can reach
      * @param anyUndelivered whether any node reports alerts that it has not delivered yet
      */

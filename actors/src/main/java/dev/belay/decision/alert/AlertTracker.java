@@ -52,6 +52,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
 
     /**
      * The alerting state of one problem.
+     *
      * @param reported the problem as last reported to users; the baseline for detecting changes
      * @param unreportedSince when the pending, unreported change was first seen
      * @param improvedAt when the problem became less severe than reported
@@ -71,7 +72,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         }
 
         static TrackedProblem of(Instant startedAt, Concern reported) {
-            return new TrackedProblem(startedAt, Optional.of(reported), Optional.empty(), Optional.empty());
+            return new TrackedProblem(
+                    startedAt, Optional.of(reported), Optional.empty(), Optional.empty());
         }
     }
 
@@ -91,7 +93,9 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                         .collect(
                                 Collectors.toMap(
                                         alert -> alert.concern().id(),
-                                        alert -> TrackedProblem.of(alert.startedAt(), alert.concern()),
+                                        alert ->
+                                                TrackedProblem.of(
+                                                        alert.startedAt(), alert.concern()),
                                         (existing, _) -> existing)));
     }
 
@@ -106,7 +110,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                 .flatMap(problem ->
                         problem
                                 .reported()
-                                .map(concern -> new Alert(Transition.OPENED, concern, problem.startedAt()))
+                                .map(concern ->
+                                        new Alert(Transition.OPENED, concern, problem.startedAt()))
                                 .stream())
                 .sorted(Comparator.comparing(alert -> alert.concern().id()))
                 .toList();
@@ -114,6 +119,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
 
     /**
      * Compares the current problems with the tracked ones and determines which alerts are due.
+     *
      * @param resolution returns how a problem ended, see {@link AlertResolution#outcome}
      */
     public Result update(
@@ -124,7 +130,9 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         var next = new HashMap<String, TrackedProblem>();
         var alerts = new ArrayList<Alert>();
         for (var concern : concerns) {
-            var reported = Optional.ofNullable(problemsById.get(concern.id())).flatMap(TrackedProblem::reported);
+            var reported =
+                    Optional.ofNullable(problemsById.get(concern.id()))
+                            .flatMap(TrackedProblem::reported);
             boolean isSuperseded =
                     reported.filter(previous -> isSuperseded(previous, resolution)).isPresent();
             if ((warrantsAlert(concern) || reported.isPresent()) && !isSuperseded) {
@@ -157,7 +165,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                 || !concern.unprotectedVms().isEmpty();
     }
 
-    private TrackedProblem onProblemPresent(Concern concern, Instant now, SenderRole role, List<Alert> alerts) {
+    private TrackedProblem onProblemPresent(
+            Concern concern, Instant now, SenderRole role, List<Alert> alerts) {
         var tracked =
                 problemsById.getOrDefault(
                         concern.id(),
@@ -170,7 +179,10 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
             return trackImprovement(tracked, concern, now);
         }
         var since = tracked.unreportedSince().filter(now::isAfter).orElse(now);
-        if (!countsAsSent(since.plus(concern.needsAttention() ? SETTLE_DELAY : SELF_HEALING_DELAY), now, role)) {
+        if (!countsAsSent(
+                since.plus(concern.needsAttention() ? SETTLE_DELAY : SELF_HEALING_DELAY),
+                now,
+                role)) {
             return new TrackedProblem(
                     tracked.startedAt(), tracked.reported(), Optional.of(since), Optional.empty());
         }
@@ -185,7 +197,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     }
 
     /** Lowers the baseline after a lasting improvement, so that a relapse is reported. */
-    private static TrackedProblem trackImprovement(TrackedProblem tracked, Concern concern, Instant now) {
+    private static TrackedProblem trackImprovement(
+            TrackedProblem tracked, Concern concern, Instant now) {
         var previous = tracked.reported().orElseThrow();
         if (!isWorse(previous, concern)) {
             return TrackedProblem.of(tracked.startedAt(), previous);
@@ -227,14 +240,22 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         // be stale by the time this node takes over.
         if (endedAt.isEmpty()
                 || !countsAsSent(
-                        endedAt.get().plus(SETTLE_DELAY), now, role == SenderRole.SENDER ? role : SenderRole.FOLLOWER)) {
-            return Optional.of(new TrackedProblem(tracked.startedAt(), tracked.reported(), tracked.unreportedSince(), endedAt));
+                        endedAt.get().plus(SETTLE_DELAY),
+                        now,
+                        role == SenderRole.SENDER ? role : SenderRole.FOLLOWER)) {
+            return Optional.of(
+                    new TrackedProblem(
+                            tracked.startedAt(),
+                            tracked.reported(),
+                            tracked.unreportedSince(),
+                            endedAt));
         }
         if (role == SenderRole.SENDER) {
             tracked.reported()
                     .ifPresent(concern ->
                             alerts.add(
-                                    new Alert(outcome.orElseThrow(), concern, tracked.startedAt())));
+                                    new Alert(
+                                            outcome.orElseThrow(), concern, tracked.startedAt())));
         }
         return Optional.empty();
     }
@@ -261,6 +282,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                 .filter(since -> since.plus(SETTLE_DELAY).isAfter(observedAt))
                 .orElse(
                         Instant.ofEpochSecond(
-                                Math.floorDiv(observedAt.getEpochSecond(), windowSeconds) * windowSeconds));
+                                Math.floorDiv(observedAt.getEpochSecond(), windowSeconds)
+                                        * windowSeconds));
     }
 }

@@ -1,20 +1,24 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.BackupContext;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import java.util.Optional;
 
 /**
  * The input for creating a backup and applying retention on a server.
+ *
  * @param history empty during an upgrade from Belay 0.2.0, because old nodes do not send it. No
- * backups are removed in that case.
+ *     backups are removed in that case.
  */
-public record BackupJob(@WireName("order") BackupParameters parameters, Disks disks, Optional<BackupContext> history) {
+public record BackupJob(
+        @WireName("order") BackupParameters parameters,
+        Disks disks,
+        Optional<BackupContext> history) {
     /** The copy of the VM's disks to read. */
     public sealed interface Disks {
         VmName vm();
@@ -36,7 +40,8 @@ public record BackupJob(@WireName("order") BackupParameters parameters, Disks di
     }
 
     /** Disks of a stopped VM. */
-    public record Offline(ServerName server, VmSpec spec, @WireName("past") DiskHistory diskHistory) implements Disks {
+    public record Offline(ServerName server, VmSpec spec, @WireName("past") DiskHistory diskHistory)
+            implements Disks {
         @Override
         public VmName vm() {
             return spec.name();

@@ -1,12 +1,12 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.model.JournalEvent;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -36,7 +36,8 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
      * Acquires or renews a lock. If {@code forRemoval} is false, the lock pins the backup against
      * removal.
      */
-    public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval) implements Input {}
+    public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval)
+            implements Input {}
 
     public record UnlockBackup(String id) implements Input {}
 
@@ -44,7 +45,8 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
         String id();
     }
 
-    public record BackupLocked(Instant at, String id, @WireName("folder") String directory, boolean forRemoval)
+    public record BackupLocked(
+            Instant at, String id, @WireName("folder") String directory, boolean forRemoval)
             implements Event {}
 
     public record BackupUnlocked(Instant at, String id) implements Event {}
@@ -57,7 +59,8 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
                             && isBeingRemoved(directory, at) ->
                     new Rejected<>(
                             Reason.CONFLICT, "The backup %s is being removed".formatted(directory));
-            case LockBackup(var id, _, _) when !contains(id) && unexpiredLocks(at).count() >= MAX_LOCKS ->
+            case LockBackup(var id, _, _)
+                    when !contains(id) && unexpiredLocks(at).count() >= MAX_LOCKS ->
                     new Rejected<>(
                             Reason.CONFLICT,
                             "%d backups are already being restored".formatted(MAX_LOCKS));
@@ -74,7 +77,8 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     public BackupLocks apply(Event event) {
         return new BackupLocks(
                 Stream.concat(
-                                unexpiredLocks(event.at()).filter(lock -> !lock.id().equals(event.id())),
+                                unexpiredLocks(event.at())
+                                        .filter(lock -> !lock.id().equals(event.id())),
                                 event instanceof BackupLocked lock
                                         ? Stream.of(lock)
                                         : Stream.<BackupLocked>empty())
@@ -87,7 +91,10 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
 
     /** Returns the directories that were pinned at the time of the latest event. */
     public List<String> pinnedDirectories() {
-        return locks.stream().filter(lock -> !lock.forRemoval()).map(BackupLocked::directory).toList();
+        return locks.stream()
+                .filter(lock -> !lock.forRemoval())
+                .map(BackupLocked::directory)
+                .toList();
     }
 
     private Stream<BackupLocked> unexpiredLocks(Instant now) {
@@ -99,6 +106,7 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
      */
     private boolean isBeingRemoved(String directory, Instant now) {
         var suffix = "/" + directory.substring(directory.lastIndexOf('/') + 1);
-        return unexpiredLocks(now).anyMatch(lock -> lock.forRemoval() && lock.directory().endsWith(suffix));
+        return unexpiredLocks(now)
+                .anyMatch(lock -> lock.forRemoval() && lock.directory().endsWith(suffix));
     }
 }

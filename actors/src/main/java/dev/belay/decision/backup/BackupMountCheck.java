@@ -10,6 +10,7 @@ import java.util.function.Predicate;
 /**
  * Checks that a backup directory is still on the same storage as earlier backups. Each method
  * returns the reason to refuse the backup, or empty if the check passes.
+ *
  * @param fileSystem the type and source of the file system currently mounted at {@code mountPoint}
  */
 public record BackupMountCheck(

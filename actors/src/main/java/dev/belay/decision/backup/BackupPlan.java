@@ -1,7 +1,7 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -13,6 +13,7 @@ import java.util.Optional;
  * A VM's backup schedule and its latest results. The first backup is due immediately, so that a
  * wrong directory is noticed while the operator is still watching. A backup that cannot run on time
  * stays due until it succeeds.
+ *
  * @param lastFailure the latest attempt, if it failed
  * @param failures the number of consecutive failed attempts
  */
@@ -46,10 +47,12 @@ public record BackupPlan(
 
     /**
      * The target directory and time of day of a daily backup.
+     *
      * @param keep how many backups to retain, or 0 to retain all
      * @param zone a time zone ID such as Europe/Berlin
      */
-    public record DailySchedule(@WireName("folder") String directory, int keep, int hour, int minute, String zone) {
+    public record DailySchedule(
+            @WireName("folder") String directory, int keep, int hour, int minute, String zone) {
         boolean hasValidTime() {
             try {
                 var _ = LocalTime.of(hour, minute);
@@ -74,11 +77,16 @@ public record BackupPlan(
      * The result of one backup attempt. One node both records these times and decides when the next
      * backup is due. With two different clocks, a backup could be due again immediately after every
      * run.
+     *
      * @param directory the location of the complete backup, or empty if the attempt failed
      * @param detail after a failure, the reason; after a success, the server's name and any
-     * limitations of the backup
+     *     limitations of the backup
      */
-    public record BackupAttempt(@WireName("began") Instant startedAt, @WireName("ended") Instant endedAt, @WireName("folder") Optional<String> directory, @WireName("remark") String detail) {
+    public record BackupAttempt(
+            @WireName("began") Instant startedAt,
+            @WireName("ended") Instant endedAt,
+            @WireName("folder") Optional<String> directory,
+            @WireName("remark") String detail) {
         private boolean hasPlausibleTime(Instant now) {
             return endedAt.isBefore(now.plus(MAX_CLOCK_SKEW));
         }
@@ -91,7 +99,8 @@ public record BackupPlan(
     BackupPlan withAttempt(BackupAttempt attempt) {
         return attempt.directory().isPresent()
                 ? new BackupPlan(vm, schedule, createdAt, Optional.of(attempt), Optional.empty(), 0)
-                : new BackupPlan(vm, schedule, createdAt, lastSuccess, Optional.of(attempt), failures + 1);
+                : new BackupPlan(
+                        vm, schedule, createdAt, lastSuccess, Optional.of(attempt), failures + 1);
     }
 
     /** Returns whether both plans stem from the same scheduling request, ignoring their results. */
@@ -105,14 +114,16 @@ public record BackupPlan(
 
     /** Returns when the next backup is due, which may be far in the past. */
     public Instant dueAt(Instant now) {
-        return lastSuccess.filter(attempt -> attempt.hasPlausibleTime(now))
+        return lastSuccess
+                .filter(attempt -> attempt.hasPlausibleTime(now))
                 .map(attempt -> schedule.nextRunAfter(attempt.startedAt()))
                 .orElse(createdAt.isAfter(now) ? now : createdAt);
     }
 
     /** Returns the earliest time of the next attempt, including any backoff after a failure. */
     public Instant nextAttemptAt(Instant now) {
-        return lastFailure.filter(attempt -> attempt.hasPlausibleTime(now))
+        return lastFailure
+                .filter(attempt -> attempt.hasPlausibleTime(now))
                 .map(this::retryAt)
                 .orElseGet(() -> dueAt(now));
     }

@@ -1,11 +1,11 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -13,13 +13,16 @@ import java.util.Optional;
 public sealed interface BackupPlanEvent extends JournalEvent {
     /**
      * A VM's backup schedule was changed.
+     *
      * @param schedule empty if the schedule was removed
      */
-    record BackupsPlanned(Instant at, VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
+    record BackupsPlanned(
+            Instant at, VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
             implements BackupPlanEvent {}
 
     /** A scheduled backup completed or failed. */
-    record BackupTried(Instant at, VmName vm, @WireName("tried") BackupAttempt attempt) implements BackupPlanEvent {}
+    record BackupTried(Instant at, VmName vm, @WireName("tried") BackupAttempt attempt)
+            implements BackupPlanEvent {}
 
     /** A backup is complete, whether scheduled or manual. */
     record BackupStored(Instant at, VmName vm, StoredBackup backup) implements BackupPlanEvent {}
@@ -41,6 +44,7 @@ public sealed interface BackupPlanEvent extends JournalEvent {
      * A backup or snapshot was removed. Removals by retention do not produce this event. The
      * directory is empty if the snapshot was never saved.
      */
-    record BackupRemoved(Instant at, VmName vm, String vmId, String name, @WireName("folder") String directory)
+    record BackupRemoved(
+            Instant at, VmName vm, String vmId, String name, @WireName("folder") String directory)
             implements BackupPlanEvent {}
 }

@@ -1,28 +1,37 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Optional;
 
 /** A request to change a backup schedule, or to record the result of a backup or snapshot. */
 public sealed interface BackupPlanInput {
     /** Sets a VM's backup schedule, or removes it if {@code schedule} is empty. */
-    record PlanBackups(VmName vm, @WireName("daily") Optional<DailySchedule> schedule) implements BackupPlanInput {}
+    record PlanBackups(VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
+            implements BackupPlanInput {}
 
     /**
      * Records the result of a scheduled backup.
+     *
      * @param planCreatedAt identifies the plan that the backup ran under, see {@link
-     * BackupPlan#createdAt}
+     *     BackupPlan#createdAt}
      */
-    @WireName("TellBackup") record RecordAttempt(VmName vm, @WireName("planned") Instant planCreatedAt, @WireName("tried") BackupAttempt attempt) implements BackupPlanInput {
+    @WireName("TellBackup")
+    record RecordAttempt(
+            VmName vm,
+            @WireName("planned") Instant planCreatedAt,
+            @WireName("tried") BackupAttempt attempt)
+            implements BackupPlanInput {
         /** Returns whether the plan still exists and has not recorded this attempt yet. */
         public boolean isNewTo(BackupPlans plans) {
             return plans.find(vm)
-                    .filter(plan -> plan.createdAt().equals(planCreatedAt) && !plan.isLatestAttempt(attempt))
+                    .filter(plan ->
+                            plan.createdAt().equals(planCreatedAt)
+                                    && !plan.isLatestAttempt(attempt))
                     .isPresent();
         }
     }
@@ -36,5 +45,6 @@ public sealed interface BackupPlanInput {
             implements BackupPlanInput {}
 
     /** Clears the results of a plan, so that a new VM of the same name does not inherit them. */
-    record RestartSchedule(VmName vm, @WireName("planned") Instant planCreatedAt) implements BackupPlanInput {}
+    record RestartSchedule(VmName vm, @WireName("planned") Instant planCreatedAt)
+            implements BackupPlanInput {}
 }

@@ -29,17 +29,20 @@ public final class BackupPlanStateMachine {
             case PlanBackups(var vm, var schedule)
                     when schedule.equals(state.find(vm).map(BackupPlan::schedule)) ->
                     new Ignored<>("schedule unchanged");
-            case PlanBackups(_, var schedule) when schedule.filter(newSchedule -> !newSchedule.hasValidTime()).isPresent() ->
+            case PlanBackups(_, var schedule)
+                    when schedule.filter(newSchedule -> !newSchedule.hasValidTime()).isPresent() ->
                     new Rejected<>(
                             Reason.UNSUPPORTED,
                             "Invalid time of day or unknown time zone '%s'. Use a time zone such as Europe/Berlin or UTC"
                                     .formatted(schedule.get().zone()));
-            case PlanBackups(var vm, _) when state.find(vm).isEmpty() && state.plans().size() >= MAX_PLANS ->
+            case PlanBackups(var vm, _)
+                    when state.find(vm).isEmpty() && state.plans().size() >= MAX_PLANS ->
                     new Rejected<>(
                             Reason.CONFLICT,
                             "At most %d VMs can have scheduled backups. Remove another VM's schedule first"
                                     .formatted(MAX_PLANS));
-            case PlanBackups(var vm, var schedule) -> accepted(new BackupsPlanned(at, vm, schedule));
+            case PlanBackups(var vm, var schedule) ->
+                    accepted(new BackupsPlanned(at, vm, schedule));
             case BackupPlanInput.RecordBackup(var vm, var backup) ->
                     accepted(new BackupPlanEvent.BackupStored(at, vm, backup));
             case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.pending() ->
@@ -51,9 +54,12 @@ public final class BackupPlanStateMachine {
             case BackupPlanInput.RemoveBackup(var vm, var id, var name, var directory) ->
                     accepted(new BackupPlanEvent.BackupRemoved(at, vm, id, name, directory));
             case BackupPlanInput.RestartSchedule(var vm, var planCreatedAt) ->
-                    state.find(vm).filter(plan -> plan.createdAt().equals(planCreatedAt)).isPresent()
+                    state.find(vm)
+                                    .filter(plan -> plan.createdAt().equals(planCreatedAt))
+                                    .isPresent()
                             ? accepted(
-                                    new BackupsPlanned(at, vm, state.find(vm).map(BackupPlan::schedule)))
+                                    new BackupsPlanned(
+                                            at, vm, state.find(vm).map(BackupPlan::schedule)))
                             : new Ignored<>("the schedule has changed");
             case RecordAttempt report ->
                     report.isNewTo(state)

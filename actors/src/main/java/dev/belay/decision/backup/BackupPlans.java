@@ -1,7 +1,7 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 /**
  * The backup schedules of all VMs. A plan is tied to the VM's name, so it still applies after the
  * VM is deleted and restored.
+ *
  * @param plans sorted by VM name
  */
 public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
@@ -27,6 +28,7 @@ public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
 
     /**
      * Returns the plan whose backup has been due longest, or empty if none can run now.
+     *
      * @param canBackUp tests whether a VM has a complete copy of its disks
      */
     public Optional<BackupPlan> nextDue(Instant now, Predicate<VmName> canBackUp) {

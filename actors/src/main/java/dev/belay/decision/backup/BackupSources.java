@@ -30,7 +30,8 @@ public final class BackupSources {
      */
     public static Optional<String> restoredFrom(VmSpec spec) {
         var directories = candidateDirectories(spec);
-        return directories.size() == 1 && mirroredDisks(spec).allMatch(BackupSources::isNamedAfterDisk)
+        return directories.size() == 1
+                        && mirroredDisks(spec).allMatch(BackupSources::isNamedAfterDisk)
                 ? Optional.of(directories.getFirst())
                 : Optional.empty();
     }

@@ -22,14 +22,17 @@ public final class CompleteDiskCopies {
                     disksInUseBy(
                             Stream.concat(
                                     s.vm().mirror().stream(),
-                                    Stream.of(s.runRight()).filter(_ -> s.vm().diskLender().isEmpty())));
+                                    Stream.of(s.runRight())
+                                            .filter(_ -> s.vm().diskLender().isEmpty())));
             case VmState.Lockstep s -> disksInUseBy(Stream.of(s.secondary(), s.primary()));
             case VmState.Syncing s -> disksInUseBy(s.vm().mirror().stream());
             case VmState.Stopped s ->
                     s.vm().upToDateServers().stream()
                             .<BackupJob.Disks>map(server ->
                                     new BackupJob.Offline(
-                                            server, s.vm().spec(), s.vm().diskHistory().withoutOrphanedDisks()))
+                                            server,
+                                            s.vm().spec(),
+                                            s.vm().diskHistory().withoutOrphanedDisks()))
                             .toList();
             case VmState.Waiting _,
                     VmState.Placing _,

@@ -19,6 +19,7 @@ public final class Retention {
      * Returns the backups to remove so that {@code keep} are left, including the new backup.
      * Duplicates are removed first, because scheduled backups of a stopped VM would otherwise
      * replace its history with identical copies.
+     *
      * @param olderBackups the complete backups that precede the new backup
      * @param isDuplicate whether a backup has the same content as the new backup
      */

@@ -1,7 +1,7 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,9 +9,10 @@ import java.util.List;
 /**
  * The journal's record of a VM snapshot. The record is available even if no server can currently
  * read the snapshot.
+ *
  * @param id identifies one attempt to take the snapshot
  * @param node the server that stored the snapshot; while the snapshot is pending, the node that
- * runs the task
+ *     runs the task
  * @param directory empty until the snapshot is saved
  * @param error empty unless the attempt failed
  */
@@ -52,13 +53,16 @@ public record SnapshotRecord(
      */
     public List<SnapshotRecord> appliedTo(List<SnapshotRecord> records) {
         boolean isNameTaken =
-                records.stream().anyMatch(existing -> existing.name.equals(name) && !existing.failed());
-        boolean wasPending = records.stream().anyMatch(existing -> existing.id.equals(id) && existing.pending());
+                records.stream()
+                        .anyMatch(existing -> existing.name.equals(name) && !existing.failed());
+        boolean wasPending =
+                records.stream().anyMatch(existing -> existing.id.equals(id) && existing.pending());
         if ((pending() && isNameTaken) || (failed() && !wasPending)) {
             return records;
         }
         var updated = new ArrayList<>(records);
-        updated.removeIf(existing -> existing.id.equals(id) || existing.isReplacedBy(name, directory));
+        updated.removeIf(
+                existing -> existing.id.equals(id) || existing.isReplacedBy(name, directory));
         updated.add(this);
         var failures = updated.stream().filter(SnapshotRecord::failed).toList();
         if (failures.size() > MAX_FAILURES) {

@@ -1,7 +1,7 @@
 package dev.belay.decision.cluster;
 
-import dev.belay.model.WireName;
 import dev.belay.model.LeaseTerms;
+import dev.belay.model.WireName;
 import java.time.Duration;
 
 /** An input to {@link ClusterStateMachine}. */
@@ -12,7 +12,11 @@ public sealed interface ClusterInput {
     /**
      * Disables automatic failover for the given duration from now, replacing any current period.
      */
-    record Disarm(@WireName("length") Duration duration, @WireName("by") String requestedBy, String reason) implements Request {}
+    record Disarm(
+            @WireName("length") Duration duration,
+            @WireName("by") String requestedBy,
+            String reason)
+            implements Request {}
 
     /** Enables automatic failover again. */
     record Arm() implements Request {}
@@ -20,12 +24,15 @@ public sealed interface ClusterInput {
     /**
      * Proposes the lease settings of a server that requests admission. The first proposal becomes
      * the cluster's settings.
+     *
      * @param replaceExisting whether an operator asked to replace the cluster's settings
      */
-    @WireName("OfferTerms") record ProposeLeaseTerms(LeaseTerms terms, boolean replaceExisting) implements ClusterInput {}
+    @WireName("OfferTerms")
+    record ProposeLeaseTerms(LeaseTerms terms, boolean replaceExisting) implements ClusterInput {}
 
     /**
      * The period of a {@link Disarm} request has elapsed, according to the node that ran the timer.
      */
-    @WireName("TimeOver") record DisarmExpired(long periodNumber) implements ClusterInput {}
+    @WireName("TimeOver")
+    record DisarmExpired(long periodNumber) implements ClusterInput {}
 }

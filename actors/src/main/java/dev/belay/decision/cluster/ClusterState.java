@@ -1,7 +1,7 @@
 package dev.belay.decision.cluster;
 
-import dev.belay.model.WireName;
 import dev.belay.model.LeaseTerms;
+import dev.belay.model.WireName;
 import java.util.Optional;
 
 /**
@@ -25,7 +25,10 @@ public sealed interface ClusterState {
     ClusterState with(LeaseTerms leaseTerms);
 
     /** Automatic failover is enabled. */
-    record Armed(@WireName("number") long disarmCount, @WireName("terms") Optional<LeaseTerms> leaseTerms) implements ClusterState {
+    record Armed(
+            @WireName("number") long disarmCount,
+            @WireName("terms") Optional<LeaseTerms> leaseTerms)
+            implements ClusterState {
         @Override
         public Optional<DisarmPeriod> disarmPeriod() {
             return Optional.empty();
@@ -38,7 +41,10 @@ public sealed interface ClusterState {
     }
 
     /** Automatic failover and fencing are temporarily disabled. */
-    record Disarmed(@WireName("number") long disarmCount, @WireName("why") DisarmPeriod period, @WireName("terms") Optional<LeaseTerms> leaseTerms)
+    record Disarmed(
+            @WireName("number") long disarmCount,
+            @WireName("why") DisarmPeriod period,
+            @WireName("terms") Optional<LeaseTerms> leaseTerms)
             implements ClusterState {
         @Override
         public Optional<DisarmPeriod> disarmPeriod() {

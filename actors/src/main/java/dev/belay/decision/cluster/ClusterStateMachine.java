@@ -25,9 +25,11 @@ import java.util.Optional;
  *                    +----+ Disarm
  * </pre>
  *
- * <p>It also stores the lease settings, which must be equal on all servers. The first server to join supplies them.
+ * <p>It also stores the lease settings, which must be equal on all servers. The first server to
+ * join supplies them.
  *
- * <p>The VM and server state machines treat the armed state as advisory. A stale value can cause or delay a failover, but never makes a VM run twice.
+ * <p>The VM and server state machines treat the armed state as advisory. A stale value can cause or
+ * delay a failover, but never makes a VM run twice.
  */
 public final class ClusterStateMachine {
     public static final Duration MAX_DISARM_DURATION = Duration.ofHours(24);
@@ -52,7 +54,8 @@ public final class ClusterStateMachine {
                         List.of(new ClusterAction.ScheduleRearm(periodNumber, period)));
             }
             case ClusterInput.ProposeLeaseTerms(var terms, var replaceExisting) ->
-                    state.leaseTerms().isEmpty() || (replaceExisting && !state.leaseTerms().get().equals(terms))
+                    state.leaseTerms().isEmpty()
+                                    || (replaceExisting && !state.leaseTerms().get().equals(terms))
                             ? new Accepted<>(List.of(new LeaseTermsSet(at, terms)), List.of())
                             : new Ignored<>("lease settings already stored");
             case ClusterInput.Arm _ -> arm(state, at, "requested by an operator");
@@ -87,7 +90,8 @@ public final class ClusterStateMachine {
                 ? Optional.empty()
                 : Optional.of(
                         "its lease settings differ from the cluster's. The node has belay.lease { %s }, but the cluster uses { %s }. Copy the cluster's values into the node's configuration file and restart it (to change them cluster-wide, see configuration.md)"
-                                .formatted(nodeTerms.toConfigString(), clusterTerms.toConfigString()));
+                                .formatted(
+                                        nodeTerms.toConfigString(), clusterTerms.toConfigString()));
     }
 
     /** Returns the actions to repeat after a restart, derived from the state alone. */

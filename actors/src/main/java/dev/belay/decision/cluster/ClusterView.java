@@ -3,11 +3,11 @@ package dev.belay.decision.cluster;
 import dev.belay.decision.Component;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.server.ServerState;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.Comparator;
@@ -22,12 +22,13 @@ import java.util.Optional;
  * server has stopped.
  *
  * <p>The shortages, estimates and votes are filled in only for reports to users.
+ *
  * @param disarmPeriod present while automatic failover is disabled
  * @param claims the memory that is needed by VMs that are waiting, or about to wait, for a server
  * @param shortages the VMs that would not fit elsewhere if all VMs of their server had to fail over
  * @param votes which voting nodes respond, and whether they form a quorum
  * @param relatedVms the VMs that should be running and that affect the placement or start of other
- * VMs
+ *     VMs
  */
 public record ClusterView(
         List<ServerView> servers,
@@ -47,8 +48,17 @@ public record ClusterView(
     }
 
     public ClusterView(
-            List<ServerView> servers, Optional<DisarmPeriod> disarmPeriod, List<MemoryClaim> claims) {
-        this(servers, disarmPeriod, claims, Map.of(), ProgressEstimates.NONE, QuorumStatus.UNKNOWN, Map.of());
+            List<ServerView> servers,
+            Optional<DisarmPeriod> disarmPeriod,
+            List<MemoryClaim> claims) {
+        this(
+                servers,
+                disarmPeriod,
+                claims,
+                Map.of(),
+                ProgressEstimates.NONE,
+                QuorumStatus.UNKNOWN,
+                Map.of());
     }
 
     public ClusterView(List<ServerView> servers) {
@@ -56,22 +66,26 @@ public record ClusterView(
     }
 
     public ClusterView with(Map<VmName, Shortage> newShortages) {
-        return new ClusterView(servers, disarmPeriod, claims, newShortages, estimates, votes, relatedVms);
+        return new ClusterView(
+                servers, disarmPeriod, claims, newShortages, estimates, votes, relatedVms);
     }
 
     public ClusterView with(ProgressEstimates newEstimates) {
-        return new ClusterView(servers, disarmPeriod, claims, shortages, newEstimates, votes, relatedVms);
+        return new ClusterView(
+                servers, disarmPeriod, claims, shortages, newEstimates, votes, relatedVms);
     }
 
     public ClusterView with(QuorumStatus newVotes) {
-        return new ClusterView(servers, disarmPeriod, claims, shortages, estimates, newVotes, relatedVms);
+        return new ClusterView(
+                servers, disarmPeriod, claims, shortages, estimates, newVotes, relatedVms);
     }
 
     /** Returns a copy in which the server of the same name is replaced. */
     public ClusterView with(ServerView replacement) {
         return new ClusterView(
                 servers.stream()
-                        .map(server -> server.name().equals(replacement.name()) ? replacement : server)
+                        .map(server ->
+                                server.name().equals(replacement.name()) ? replacement : server)
                         .toList(),
                 disarmPeriod,
                 claims,
@@ -114,7 +128,9 @@ public record ClusterView(
     private ClusterView withVmOn(VmName vm, ServerName server, boolean isUp) {
         var updated = new HashMap<>(relatedVms);
         updated.computeIfPresent(
-                vm, (_, previous) -> new RelatedVm(previous.antiAffinityGroup(), Optional.of(server), isUp));
+                vm,
+                (_, previous) ->
+                        new RelatedVm(previous.antiAffinityGroup(), Optional.of(server), isUp));
         return withRelatedVms(updated);
     }
 
@@ -133,10 +149,12 @@ public record ClusterView(
 
     /**
      * A VM that belongs to an anti-affinity group or is a start dependency of another VM.
+     *
      * @param server where the VM runs or is about to run
      * @param isUp whether the VM has run long enough to have booted
      */
-    public record RelatedVm(Optional<String> antiAffinityGroup, Optional<ServerName> server, boolean isUp) {}
+    public record RelatedVm(
+            Optional<String> antiAffinityGroup, Optional<ServerName> server, boolean isUp) {}
 
     public Optional<ServerView> server(ServerName name) {
         return servers.stream().filter(server -> server.name().equals(name)).findFirst();
@@ -162,14 +180,15 @@ public record ClusterView(
 
     /**
      * A server's state, as far as it affects placement.
+     *
      * @param live whether the server is admitted and not fenced
      * @param reachable whether the server is a cluster member and responds
      * @param suspect whether the server has stopped responding, and the cluster is waiting for its
-     * lease to expire. It still counts as live
+     *     lease to expire. It still counts as live
      * @param quarantined whether the server has failed so often that it gets new VMs only as a last
-     * resort
+     *     resort
      * @param fencingSuspended whether the server is unresponsive but is not being fenced, because
-     * most servers are unresponsive
+     *     most servers are unresponsive
      * @param freeMiB memory that no VM has reserved
      * @param maintenance present while the server must be kept free of VMs
      * @param qemu empty until the server has reported it
@@ -274,9 +293,10 @@ public record ClusterView(
 
     /**
      * The memory needed by a VM that should run but has not been placed yet.
+     *
      * @param excludedServers servers that refused the VM or are ruled out as failover targets
      * @param awaitsStartOrder whether the VM is waiting only for its dependencies to start. That
-     * wait has a time limit.
+     *     wait has a time limit.
      */
     public record MemoryClaim(
             VmName vm,
@@ -289,7 +309,12 @@ public record ClusterView(
             excludedServers = List.copyOf(excludedServers);
         }
 
-        public MemoryClaim(VmName vm, int priority, int memoryMiB, Placement placement, List<ServerName> excludedServers) {
+        public MemoryClaim(
+                VmName vm,
+                int priority,
+                int memoryMiB,
+                Placement placement,
+                List<ServerName> excludedServers) {
             this(vm, priority, memoryMiB, placement, excludedServers, false);
         }
     }
@@ -297,8 +322,9 @@ public record ClusterView(
     /**
      * A VM's memory shortage in a failover. The VM would fit on another server by itself, but not
      * together with the other VMs of its server.
+     *
      * @param competingVms the VMs of the same server that are placed first. The list may be
-     * truncated.
+     *     truncated.
      * @param unlistedCount how many VMs were omitted from that list
      * @param missingMiB the smallest shortfall on any eligible server
      */

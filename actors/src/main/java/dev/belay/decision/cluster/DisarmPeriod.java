@@ -6,9 +6,14 @@ import java.time.Instant;
 
 /**
  * A period during which automatic failover is disabled.
+ *
  * @param requestedBy the requester's name, as given in the request
  */
-public record DisarmPeriod(Instant at, @WireName("length") Duration duration, @WireName("by") String requestedBy, String reason) {
+public record DisarmPeriod(
+        Instant at,
+        @WireName("length") Duration duration,
+        @WireName("by") String requestedBy,
+        String reason) {
     /**
      * Returns the end time. It is approximate, because the clocks of different nodes may disagree.
      */

@@ -1,7 +1,7 @@
 package dev.belay.decision.cluster;
 
-import dev.belay.model.WireName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -9,10 +9,13 @@ import java.util.Map;
 /**
  * Estimates for VMs that are waiting to start or are syncing. They are collected from the servers
  * on demand.
+ *
  * @param queuePositions each waiting VM's position in its server's start queue, starting at 1
  * @param remainingSyncTimes the time left for each syncing VM, based on the transfer rate so far
  */
-public record ProgressEstimates(@WireName("turns") Map<VmName, Integer> queuePositions, @WireName("copies") Map<VmName, Duration> remainingSyncTimes) {
+public record ProgressEstimates(
+        @WireName("turns") Map<VmName, Integer> queuePositions,
+        @WireName("copies") Map<VmName, Duration> remainingSyncTimes) {
     public static final ProgressEstimates NONE = new ProgressEstimates(Map.of(), Map.of());
 
     public ProgressEstimates {
@@ -31,6 +34,7 @@ public record ProgressEstimates(@WireName("turns") Map<VmName, Integer> queuePos
     /**
      * Returns the remaining sync time as a sentence with a leading space, or an empty string if it
      * is unknown.
+     *
      * @param milestone completes the sentence "About 5 minutes until ..."
      */
     public String describeRemaining(VmName vm, String milestone) {
@@ -44,6 +48,7 @@ public record ProgressEstimates(@WireName("turns") Map<VmName, Integer> queuePos
         }
         return minutes < 120
                 ? " About %d minutes until %s.".formatted(minutes, milestone)
-                : " About %d hours until %s.".formatted(remaining.plusMinutes(30).toHours(), milestone);
+                : " About %d hours until %s."
+                        .formatted(remaining.plusMinutes(30).toHours(), milestone);
     }
 }

@@ -6,6 +6,7 @@ import java.util.Optional;
 /**
  * The progress of a VM's data transfer. The byte count restarts at zero for each step, such as
  * hashing a disk or copying the memory.
+ *
  * @param totalBytes 0 while the size is unknown
  * @param waitingFor the jobs that are ahead of the transfer in the queue
  */

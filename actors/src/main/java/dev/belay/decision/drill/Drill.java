@@ -1,20 +1,20 @@
 package dev.belay.decision.drill;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.status.VmForecast;
-import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.status.Forecast;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.Phrases;
+import dev.belay.decision.status.VmForecast;
+import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -28,12 +28,17 @@ import java.util.stream.Stream;
  * A failover drill, in which one server is deliberately isolated from all other nodes for a while.
  * Its VMs fail over through the normal logic, and this record compares the results with the
  * forecast.
+ *
  * @param startedAt wall-clock time, for display only
  * @param wasIsolationDetected whether the other nodes have detected the server's absence
  * @param vmResults one entry for each VM in the forecast
  */
 public record Drill(
-        ServerName server, Instant startedAt, Stage stage, boolean wasIsolationDetected, List<VmResult> vmResults) {
+        ServerName server,
+        Instant startedAt,
+        Stage stage,
+        boolean wasIsolationDetected,
+        List<VmResult> vmResults) {
     /** The progress of a drill. The constant names are part of the API. */
     public enum Stage {
         /** The server is cut off from the other nodes (or the attempt to cut it off has failed). */
@@ -52,10 +57,11 @@ public record Drill(
 
     /**
      * The predicted and actual outcome for one VM.
+     *
      * @param initialRunRight identifies the process that ran the VM when the drill started
      * @param initialSecondary identifies the VM's secondary or disk mirror when the drill started
      * @param measurement empty until the outcome is known, or if the VM is no longer supposed to
-     * run
+     *     run
      */
     public record VmResult(
             VmForecast forecast,
@@ -73,7 +79,12 @@ public record Drill(
         }
 
         private VmResult with(Measurement actual) {
-            return new VmResult(forecast, initialRunRight, initialSecondary, initialFailoverCount, Optional.of(actual));
+            return new VmResult(
+                    forecast,
+                    initialRunRight,
+                    initialSecondary,
+                    initialFailoverCount,
+                    Optional.of(actual));
         }
 
         private boolean deviatesFromForecast() {
@@ -100,7 +111,9 @@ public record Drill(
                                 false;
                     };
             return isRunning
-                    && Stream.concat(RunRights.current(vm).stream(), RunRights.secondary(vm).stream())
+                    && Stream.concat(
+                                    RunRights.current(vm).stream(),
+                                    RunRights.secondary(vm).stream())
                             .map(RunRight::server)
                             .noneMatch(isolatedServer::equals);
         }
@@ -124,17 +137,23 @@ public record Drill(
         private Outcome outcome(RunRight currentRunRight) {
             return initialRunRight.filter(currentRunRight::equals).isPresent()
                     ? Outcome.RUNS_ON
-                    : initialSecondary.filter(currentRunRight::equals).isPresent() ? Outcome.TAKEN_OVER : Outcome.BOOTS;
+                    : initialSecondary.filter(currentRunRight::equals).isPresent()
+                            ? Outcome.TAKEN_OVER
+                            : Outcome.BOOTS;
         }
     }
 
     /**
      * The observed outcome for a VM.
+     *
      * @param server the server that runs the VM, or empty if it is down
      * @param recoveryMs the time from the first sign of failure until the VM ran again, or empty if
-     * no interruption was reported
+     *     no interruption was reported
      */
-    public record Measurement(Outcome outcome, Optional<ServerName> server, @WireName("afterMs") Optional<Long> recoveryMs) {}
+    public record Measurement(
+            Outcome outcome,
+            Optional<ServerName> server,
+            @WireName("afterMs") Optional<Long> recoveryMs) {}
 
     public Drill {
         vmResults = List.copyOf(vmResults);
@@ -190,8 +209,9 @@ public record Drill(
                 Stage.CUT,
                 false,
                 forecast.vmForecasts().stream()
-                        .flatMap(
-                                prediction -> find(prediction.vm(), vms).stream().map(vm -> VmResult.of(prediction, vm)))
+                        .flatMap(prediction ->
+                                find(prediction.vm(), vms).stream()
+                                        .map(vm -> VmResult.of(prediction, vm)))
                         .toList());
     }
 
@@ -201,6 +221,7 @@ public record Drill(
 
     /**
      * Returns this drill, updated from a new observation of the cluster.
+     *
      * @param isReconnected whether the isolation has been lifted
      * @param isTimedOut whether the caller has stopped waiting for the server to rejoin
      */
@@ -208,7 +229,10 @@ public record Drill(
         if (!cluster.isCurrent() && !isTimedOut) {
             return this;
         }
-        var node = cluster.nodes().stream().filter(candidate -> candidate.name().equals(server)).findFirst();
+        var node =
+                cluster.nodes().stream()
+                        .filter(candidate -> candidate.name().equals(server))
+                        .findFirst();
         boolean isLost = node.filter(candidate -> !candidate.status().isLost()).isEmpty();
         return new Drill(
                 server,
@@ -216,7 +240,9 @@ public record Drill(
                 isReconnected ? stageAfterIsolation(node, isLost, isTimedOut) : stage,
                 wasIsolationDetected || isLost,
                 stage == Stage.CUT
-                        ? vmResults.stream().map(vmResult -> update(vmResult, cluster, isReconnected)).toList()
+                        ? vmResults.stream()
+                                .map(vmResult -> update(vmResult, cluster, isReconnected))
+                                .toList()
                         : vmResults);
     }
 
@@ -266,7 +292,8 @@ public record Drill(
                                     .formatted(
                                             server,
                                             vmResults.stream()
-                                                    .filter(vmResult -> vmResult.measurement().isPresent())
+                                                    .filter(vmResult ->
+                                                            vmResult.measurement().isPresent())
                                                     .count(),
                                             Phrases.count(vmResults.size(), "VM"));
             case RETURNING -> server + " is no longer isolated and is rejoining";
@@ -299,6 +326,8 @@ public record Drill(
                 startedAt,
                 stage,
                 wasIsolationDetected,
-                vmResults.stream().filter(vmResult -> isVisible.test(vmResult.forecast().vm())).toList());
+                vmResults.stream()
+                        .filter(vmResult -> isVisible.test(vmResult.forecast().vm()))
+                        .toList());
     }
 }

@@ -1,9 +1,9 @@
 package dev.belay.decision.drill;
 
+import dev.belay.decision.status.FailureForecaster;
 import dev.belay.decision.status.Forecast;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.FailureForecaster;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.Optional;
@@ -14,10 +14,11 @@ public final class DrillPreconditions {
 
     /**
      * Returns the reason why the server cannot be isolated now, or empty if it can.
+     *
      * @param self the node that would monitor the drill
      * @param versionError present if the cluster version does not support drills
      * @param needsPowerOffConsent true if a fence agent could power off the server but the operator
-     * has not allowed that
+     *     has not allowed that
      */
     public static Optional<String> refusalReason(
             ServerName server,
@@ -31,7 +32,10 @@ public final class DrillPreconditions {
                     "%s is isolated during its own drill and cannot monitor it. Start the drill from another node"
                             .formatted(server));
         }
-        return versionError.or(() -> Drill.refusalReason(findNode(server, cluster), cluster, forecast(server, cluster, now)))
+        return versionError
+                .or(() ->
+                        Drill.refusalReason(
+                                findNode(server, cluster), cluster, forecast(server, cluster, now)))
                 .or(() ->
                         needsPowerOffConsent
                                 ? Optional.of(

@@ -16,6 +16,7 @@ public final class DrillSchedule {
      * Returns the server that this node should isolate now, if any. No drill starts during a
      * software update or while automatic failover is disabled. All nodes must also be online,
      * healthy and out of maintenance, and their clocks must be correct.
+     *
      * @param isUpdating whether the nodes run different versions
      */
     public static Optional<ServerName> serverToIsolate(
@@ -32,7 +33,8 @@ public final class DrillSchedule {
                                         .filter(ObservedNode::isServer)
                                         .map(ObservedNode::name)
                                         .toList())
-                        .filter(server -> monitoringNode(cluster, server).filter(self::equals).isPresent());
+                        .filter(server ->
+                                monitoringNode(cluster, server).filter(self::equals).isPresent());
     }
 
     private static boolean isHealthy(ObservedCluster cluster) {

@@ -1,13 +1,14 @@
 package dev.belay.decision.encryption;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.util.List;
 
 /** A request that changes the encryption of traffic between nodes. */
 public sealed interface EncryptionInput {
-    @WireName("Choose") record SetEnabled(@WireName("on") boolean enabled) implements EncryptionInput {}
+    @WireName("Choose")
+    record SetEnabled(@WireName("on") boolean enabled) implements EncryptionInput {}
 
     /**
      * Disables encryption and removes the public key of an offline node that has lost its private
@@ -21,14 +22,17 @@ public sealed interface EncryptionInput {
     /**
      * Enables encryption unless it was already configured. Sent by the first node of a new cluster.
      */
-    @WireName("Begin") record EnableByDefault() implements EncryptionInput {}
+    @WireName("Begin")
+    record EnableByDefault() implements EncryptionInput {}
 
     /** Publishes a node's own key and encryption status. */
-    @WireName("Tell") record PublishKey(NodeKey key) implements EncryptionInput {}
+    @WireName("Tell")
+    record PublishKey(NodeKey key) implements EncryptionInput {}
 
     /**
      * Registers the key of a joining node. The join request travels in plaintext, so only the first
      * key is accepted. Otherwise an eavesdropper could replay the request with a different key.
+     *
      * @param address the node's address on the cluster network
      * @param key the public key
      */
@@ -36,9 +40,11 @@ public sealed interface EncryptionInput {
 
     /**
      * Closes the plaintext ports. The Raft leader sends this once all nodes encrypt their traffic.
+     *
      * @param nodes all nodes of the cluster
      */
-    @WireName("Close") record ClosePlaintextPorts(List<ServerName> nodes) implements EncryptionInput {
+    @WireName("Close")
+    record ClosePlaintextPorts(List<ServerName> nodes) implements EncryptionInput {
         public ClosePlaintextPorts {
             nodes = List.copyOf(nodes);
         }

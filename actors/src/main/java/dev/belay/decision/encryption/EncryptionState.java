@@ -1,7 +1,7 @@
 package dev.belay.decision.encryption;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -9,9 +9,10 @@ import java.util.stream.Stream;
 
 /**
  * The state of the encryption between nodes, including each node's public key.
+ *
  * @param version the number of events applied, so a higher value identifies the newer copy
  * @param plaintextClosed whether nodes may close their plaintext ports, because all nodes encrypt
- * their traffic
+ *     their traffic
  * @param keys may include removed nodes, so look up keys by the names of the current nodes
  * @param pendingRenewals the nodes that were asked for a new key and have not generated it yet
  */
@@ -21,7 +22,8 @@ public record EncryptionState(
         @WireName("closed") boolean plaintextClosed,
         List<NodeKey> keys,
         @WireName("renewals") List<ServerName> pendingRenewals) {
-    public static final EncryptionState INITIAL = new EncryptionState(0, false, false, List.of(), List.of());
+    public static final EncryptionState INITIAL =
+            new EncryptionState(0, false, false, List.of(), List.of());
 
     public EncryptionState {
         keys = List.copyOf(keys);
@@ -30,6 +32,7 @@ public record EncryptionState(
 
     /**
      * The key and encryption status that a node has published.
+     *
      * @param address the node's address on the cluster network
      * @param key the public key
      * @param sendsEncrypted whether the node encrypts all traffic to other nodes
@@ -44,7 +47,11 @@ public record EncryptionState(
             @WireName("closed") boolean plaintextClosed,
             @WireName("next") Optional<String> nextKey) {
         public NodeKey(
-                ServerName node, String address, String key, boolean sendsEncrypted, boolean plaintextClosed) {
+                ServerName node,
+                String address,
+                String key,
+                boolean sendsEncrypted,
+                boolean plaintextClosed) {
             this(node, address, key, sendsEncrypted, plaintextClosed, Optional.empty());
         }
 
@@ -58,6 +65,7 @@ public record EncryptionState(
     }
 
     public boolean areAllSendingEncrypted(Collection<ServerName> nodes) {
-        return nodes.stream().allMatch(node -> keyOf(node).filter(NodeKey::sendsEncrypted).isPresent());
+        return nodes.stream()
+                .allMatch(node -> keyOf(node).filter(NodeKey::sendsEncrypted).isPresent());
     }
 }

@@ -5,12 +5,12 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.decision.encryption.EncryptionEvent.EncryptionConfigured;
 import dev.belay.decision.encryption.EncryptionEvent.KeyRenewalRequested;
 import dev.belay.decision.encryption.EncryptionEvent.NodeKeyForgotten;
 import dev.belay.decision.encryption.EncryptionEvent.NodeKeyPublished;
 import dev.belay.decision.encryption.EncryptionEvent.PlaintextPortsClosed;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.List;
@@ -35,7 +35,8 @@ public final class EncryptionStateMachine {
         return switch (input) {
             case EncryptionInput.SetEnabled(var enabled) when enabled == state.enabled() ->
                     new Ignored<>("no change");
-            case EncryptionInput.SetEnabled(var enabled) -> accepted(new EncryptionConfigured(at, enabled));
+            case EncryptionInput.SetEnabled(var enabled) ->
+                    accepted(new EncryptionConfigured(at, enabled));
             case EncryptionInput.ForgetKey(var node) when state.keyOf(node).isEmpty() ->
                     new Ignored<>("the node has not published a key");
             case EncryptionInput.ForgetKey(var node) -> {
@@ -57,7 +58,8 @@ public final class EncryptionStateMachine {
             case EncryptionInput.EnableByDefault _ when state.version() > 0 ->
                     new Ignored<>("encryption already configured");
             case EncryptionInput.EnableByDefault _ -> accepted(new EncryptionConfigured(at, true));
-            case EncryptionInput.PublishKey(var key) when state.keyOf(key.node()).equals(Optional.of(key)) ->
+            case EncryptionInput.PublishKey(var key)
+                    when state.keyOf(key.node()).equals(Optional.of(key)) ->
                     new Ignored<>("already known");
             case EncryptionInput.PublishKey(var key) -> publishKey(state, at, key);
             case EncryptionInput.Admit(var node, _, var key) when state.keyOf(node).isPresent() ->
@@ -72,9 +74,16 @@ public final class EncryptionStateMachine {
                     publishKey(
                             state,
                             at,
-                            new NodeKey(node, address, key, state.plaintextClosed(), state.plaintextClosed()));
+                            new NodeKey(
+                                    node,
+                                    address,
+                                    key,
+                                    state.plaintextClosed(),
+                                    state.plaintextClosed()));
             case EncryptionInput.ClosePlaintextPorts(var nodes) ->
-                    state.enabled() && !state.plaintextClosed() && state.areAllSendingEncrypted(nodes)
+                    state.enabled()
+                                    && !state.plaintextClosed()
+                                    && state.areAllSendingEncrypted(nodes)
                             ? accepted(new PlaintextPortsClosed(at))
                             : new Ignored<>("not all nodes encrypt their traffic yet");
         };
@@ -84,7 +93,8 @@ public final class EncryptionStateMachine {
      * Rejects invalid and duplicate keys. A key identifies its node, so two nodes with the same key
      * would displace each other.
      */
-    private static Decision<EncryptionEvent, Void> publishKey(EncryptionState state, Instant at, NodeKey key) {
+    private static Decision<EncryptionEvent, Void> publishKey(
+            EncryptionState state, Instant at, NodeKey key) {
         if (!key.allKeys().allMatch(publicKey -> KEY_PATTERN.matcher(publicKey).matches())) {
             return new Rejected<>(Reason.CONFLICT, "%s sent an invalid key".formatted(key.node()));
         }
@@ -115,7 +125,8 @@ public final class EncryptionStateMachine {
         long version = state.version() + 1;
         return switch (event) {
             case EncryptionConfigured(_, var enabled) ->
-                    new EncryptionState(version, enabled, false, state.keys(), state.pendingRenewals());
+                    new EncryptionState(
+                            version, enabled, false, state.keys(), state.pendingRenewals());
             case NodeKeyPublished(_, var key) ->
                     new EncryptionState(
                             version,
@@ -131,7 +142,8 @@ public final class EncryptionStateMachine {
                             state.enabled(),
                             state.plaintextClosed(),
                             state.keys(),
-                            Stream.concat(state.pendingRenewals().stream(), Stream.of(node)).toList());
+                            Stream.concat(state.pendingRenewals().stream(), Stream.of(node))
+                                    .toList());
             case NodeKeyForgotten(_, var node) ->
                     new EncryptionState(
                             version,
@@ -140,7 +152,8 @@ public final class EncryptionStateMachine {
                             keysExcept(state, node).toList(),
                             renewalsWithout(state, node));
             case PlaintextPortsClosed _ ->
-                    new EncryptionState(version, state.enabled(), true, state.keys(), state.pendingRenewals());
+                    new EncryptionState(
+                            version, state.enabled(), true, state.keys(), state.pendingRenewals());
         };
     }
 

@@ -1,12 +1,13 @@
 package dev.belay.decision.image;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Optional;
 
 /**
  * The cluster's disk images and ISOs, which are copied to every server.
+ *
  * @param version the number of events applied, so a higher value identifies the newer list
  */
 public record Images(@WireName("changes") long version, List<ClusterImage> all) {

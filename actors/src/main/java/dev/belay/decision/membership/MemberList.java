@@ -1,7 +1,7 @@
 package dev.belay.decision.membership;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -9,12 +9,13 @@ import java.util.Optional;
 /**
  * The cluster's nodes, and which of them should be Raft voters. Only clusters that were created
  * with {@code belay init} use this list. It is empty if the nodes are configured statically.
+ *
  * @param version the number of events applied, so a higher value identifies the newer copy
  * @param nodes in the order in which they joined
  * @param raftIdsIssued how many Raft IDs have ever been issued; used to make new IDs unique
  * @param maxVoters 3 or 5: the number of voters once there are enough nodes
  * @param formerNames the names of removed nodes. They are never reused, because a new node's
- * reports would be trusted as statements about the old node's VMs.
+ *     reports would be trusted as statements about the old node's VMs.
  */
 public record MemberList(
         @WireName("changes") long version,
@@ -24,7 +25,8 @@ public record MemberList(
         List<Invitation> invitations,
         @WireName("former") List<ServerName> formerNames) {
     public static final MemberList EMPTY =
-            new MemberList(0, List.of(), 0, VoterSelection.DEFAULT_VOTER_COUNT, List.of(), List.of());
+            new MemberList(
+                    0, List.of(), 0, VoterSelection.DEFAULT_VOTER_COUNT, List.of(), List.of());
 
     public MemberList {
         nodes = List.copyOf(nodes);
@@ -34,11 +36,13 @@ public record MemberList(
 
     /**
      * One node.
+     *
      * @param witness whether the node runs no VMs
      * @param address the node's address on the cluster network
      * @param raftId a Raft ID that no other node has ever had, or empty if the node should not vote
      */
-    public record Member(ServerName name, boolean witness, String address, @WireName("vote") String raftId) {
+    public record Member(
+            ServerName name, boolean witness, String address, @WireName("vote") String raftId) {
         public boolean hasVote() {
             return !raftId.isEmpty();
         }
@@ -50,11 +54,13 @@ public record MemberList(
 
     /**
      * A token that lets one node join.
+     *
      * @param hash the token's hash. The token itself is not stored.
      * @param usedBy the node that joined with the token. That node gets the same reply if it
-     * retries.
+     *     retries.
      */
-    public record Invitation(String hash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
+    public record Invitation(
+            String hash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
 
     public boolean isFounded() {
         return !nodes.isEmpty();

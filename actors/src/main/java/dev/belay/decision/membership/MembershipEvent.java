@@ -1,9 +1,9 @@
 package dev.belay.decision.membership;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -15,7 +15,10 @@ import java.util.Optional;
 public sealed interface MembershipEvent extends JournalEvent {
     record ClusterFounded(Instant at, Member founder) implements MembershipEvent {}
 
-    @WireName("TokenMade") record JoinTokenCreated(Instant at, @WireName("hash") String tokenHash, @WireName("end") Instant expiresAt) implements MembershipEvent {}
+    @WireName("TokenMade")
+    record JoinTokenCreated(
+            Instant at, @WireName("hash") String tokenHash, @WireName("end") Instant expiresAt)
+            implements MembershipEvent {}
 
     /** A node joined and used up its join token. */
     record NodeAdded(
@@ -28,9 +31,15 @@ public sealed interface MembershipEvent extends JournalEvent {
             implements MembershipEvent {}
 
     /** An operator set the maximum number of voters to 3 or 5. */
-    @WireName("VotersChosen") record MaxVotersSet(Instant at, @WireName("most") int maxVoters, List<Member> nodes, @WireName("votes") long raftIdsIssued)
+    @WireName("VotersChosen")
+    record MaxVotersSet(
+            Instant at,
+            @WireName("most") int maxVoters,
+            List<Member> nodes,
+            @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 
-    record NodeRemoved(Instant at, ServerName name, List<Member> nodes, @WireName("votes") long raftIdsIssued)
+    record NodeRemoved(
+            Instant at, ServerName name, List<Member> nodes, @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 }

@@ -1,8 +1,8 @@
 package dev.belay.decision.membership;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.util.Optional;
 
 /** A request to change the cluster's {@link MemberList}. */
@@ -11,16 +11,19 @@ public sealed interface MembershipInput {
      * Creates the member list. The first node repeats this request until that node appears in the
      * list.
      */
-    @WireName("Establish") record CreateCluster(Member founder) implements MembershipInput {}
+    @WireName("Establish")
+    record CreateCluster(Member founder) implements MembershipInput {}
 
     /** Registers a token with which one node can join. */
     record Invite(@WireName("hash") String tokenHash) implements MembershipInput {}
 
     /**
      * Adds a node, optionally replacing another.
+     *
      * @param removalBlocker the reason why the replaced node cannot be removed yet, if any
      */
-    @WireName("Enter") record Join(
+    @WireName("Enter")
+    record Join(
             @WireName("hash") String tokenHash,
             ServerName name,
             boolean witness,
@@ -30,11 +33,14 @@ public sealed interface MembershipInput {
             implements MembershipInput {}
 
     /** Sets the maximum number of voters to 3 or 5. */
-    @WireName("Choose") record SetMaxVoters(@WireName("most") int maxVoters) implements MembershipInput {}
+    @WireName("Choose")
+    record SetMaxVoters(@WireName("most") int maxVoters) implements MembershipInput {}
 
     /**
      * Removes a node.
+     *
      * @param removalBlocker the reason why the node cannot be removed yet, if any
      */
-    record Remove(ServerName name, @WireName("busy") Optional<String> removalBlocker) implements MembershipInput {}
+    record Remove(ServerName name, @WireName("busy") Optional<String> removalBlocker)
+            implements MembershipInput {}
 }

@@ -8,10 +8,10 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.membership.MemberList.Invitation;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.decision.membership.MembershipEvent.ClusterFounded;
-import dev.belay.decision.membership.MembershipEvent.NodeAdded;
-import dev.belay.decision.membership.MembershipEvent.NodeRemoved;
 import dev.belay.decision.membership.MembershipEvent.JoinTokenCreated;
 import dev.belay.decision.membership.MembershipEvent.MaxVotersSet;
+import dev.belay.decision.membership.MembershipEvent.NodeAdded;
+import dev.belay.decision.membership.MembershipEvent.NodeRemoved;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.time.Instant;
@@ -55,7 +55,9 @@ public final class MembershipStateMachine {
                             "A cluster can have at most %d nodes. Create a second cluster"
                                     .formatted(MAX_NODES));
             case MembershipInput.Invite _
-                    when members.invitations().stream().filter(invitation -> isUsable(invitation, at)).count()
+                    when members.invitations().stream()
+                                    .filter(invitation -> isUsable(invitation, at))
+                                    .count()
                             >= MAX_UNUSED_TOKENS ->
                     new Rejected<>(
                             Reason.CONFLICT,
@@ -64,13 +66,18 @@ public final class MembershipStateMachine {
             case MembershipInput.Invite(var tokenHash) ->
                     accepted(new JoinTokenCreated(at, tokenHash, at.plus(TOKEN_LIFETIME)));
             case MembershipInput.Join join -> join(members, at, join);
-            case MembershipInput.SetMaxVoters(var maxVoters) when maxVoters == members.maxVoters() ->
+            case MembershipInput.SetMaxVoters(var maxVoters)
+                    when maxVoters == members.maxVoters() ->
                     new Ignored<>("voter count unchanged");
             case MembershipInput.SetMaxVoters(var maxVoters) -> {
-                var assignment = VoterSelection.assign(members.nodes(), members.raftIdsIssued(), maxVoters);
-                yield accepted(new MaxVotersSet(at, maxVoters, assignment.nodes(), assignment.raftIdsIssued()));
+                var assignment =
+                        VoterSelection.assign(members.nodes(), members.raftIdsIssued(), maxVoters);
+                yield accepted(
+                        new MaxVotersSet(
+                                at, maxVoters, assignment.nodes(), assignment.raftIdsIssued()));
             }
-            case MembershipInput.Remove(var name, var removalBlocker) -> remove(members, at, name, removalBlocker);
+            case MembershipInput.Remove(var name, var removalBlocker) ->
+                    remove(members, at, name, removalBlocker);
         };
     }
 
@@ -149,12 +156,18 @@ public final class MembershipStateMachine {
         return members.nodes().stream().filter(node -> !Optional.of(node.name()).equals(excluded));
     }
 
-    private static NodeAdded nodeAddedEvent(MemberList members, Instant at, MembershipInput.Join join) {
+    private static NodeAdded nodeAddedEvent(
+            MemberList members, Instant at, MembershipInput.Join join) {
         var nodes = new ArrayList<>(membersExcept(members, join.replacedNode()).toList());
         nodes.add(new Member(join.name(), join.witness(), join.address(), ""));
         var assignment = VoterSelection.assign(nodes, members.raftIdsIssued(), members.maxVoters());
         return new NodeAdded(
-                at, join.name(), join.tokenHash(), join.replacedNode(), assignment.nodes(), assignment.raftIdsIssued());
+                at,
+                join.name(),
+                join.tokenHash(),
+                join.replacedNode(),
+                assignment.nodes(),
+                assignment.raftIdsIssued());
     }
 
     private static Decision<MembershipEvent, Void> remove(
@@ -175,7 +188,9 @@ public final class MembershipStateMachine {
         }
         var assignment =
                 VoterSelection.assign(
-                        membersExcept(members, Optional.of(name)).toList(), members.raftIdsIssued(), members.maxVoters());
+                        membersExcept(members, Optional.of(name)).toList(),
+                        members.raftIdsIssued(),
+                        members.maxVoters());
         return accepted(new NodeRemoved(at, name, assignment.nodes(), assignment.raftIdsIssued()));
     }
 
@@ -184,7 +199,12 @@ public final class MembershipStateMachine {
         return switch (event) {
             case ClusterFounded(_, var founder) ->
                     new MemberList(
-                            1, List.of(founder), 1, VoterSelection.DEFAULT_VOTER_COUNT, List.of(), List.of());
+                            1,
+                            List.of(founder),
+                            1,
+                            VoterSelection.DEFAULT_VOTER_COUNT,
+                            List.of(),
+                            List.of());
             case JoinTokenCreated(var at, var tokenHash, var expiresAt) ->
                     new MemberList(
                             members.version() + 1,
@@ -194,11 +214,24 @@ public final class MembershipStateMachine {
                             Stream.concat(
                                             members.invitations().stream()
                                                     .filter(invitation ->
-                                                            invitation.expiresAt().plus(EXPIRED_TOKEN_RETENTION).isAfter(at)),
-                                            Stream.of(new Invitation(tokenHash, expiresAt, Optional.empty())))
+                                                            invitation
+                                                                    .expiresAt()
+                                                                    .plus(EXPIRED_TOKEN_RETENTION)
+                                                                    .isAfter(at)),
+                                            Stream.of(
+                                                    new Invitation(
+                                                            tokenHash,
+                                                            expiresAt,
+                                                            Optional.empty())))
                                     .toList(),
                             members.formerNames());
-            case NodeAdded(_, var name, var tokenHash, var replacedNode, var nodes, var raftIdsIssued) ->
+            case NodeAdded(
+                            _,
+                            var name,
+                            var tokenHash,
+                            var replacedNode,
+                            var nodes,
+                            var raftIdsIssued) ->
                     new MemberList(
                             members.version() + 1,
                             nodes,
@@ -208,10 +241,13 @@ public final class MembershipStateMachine {
                                     .map(invitation ->
                                             invitation.hash().equals(tokenHash)
                                                     ? new Invitation(
-                                                            tokenHash, invitation.expiresAt(), Optional.of(name))
+                                                            tokenHash,
+                                                            invitation.expiresAt(),
+                                                            Optional.of(name))
                                                     : invitation)
                                     .toList(),
-                            Stream.concat(members.formerNames().stream(), replacedNode.stream()).toList());
+                            Stream.concat(members.formerNames().stream(), replacedNode.stream())
+                                    .toList());
             case MaxVotersSet(_, var maxVoters, var nodes, var raftIdsIssued) ->
                     new MemberList(
                             members.version() + 1,
@@ -227,7 +263,8 @@ public final class MembershipStateMachine {
                             raftIdsIssued,
                             members.maxVoters(),
                             members.invitations(),
-                            Stream.concat(members.formerNames().stream(), Stream.of(name)).toList());
+                            Stream.concat(members.formerNames().stream(), Stream.of(name))
+                                    .toList());
         };
     }
 }

@@ -9,8 +9,9 @@ import java.util.Optional;
 
 /**
  * Decides whether removing a node would endanger the quorum, data or a running VM.
+ *
  * @param isOnlyVoter whether the node is the only Raft voter, and thus has the only copy of the
- * cluster log
+ *     cluster log
  * @param mayRunVms whether any VM may be running on the node
  */
 public record NodeRemovalCheck(

@@ -21,12 +21,17 @@ final class VoterSelection {
     private VoterSelection() {}
 
     static Assignment assign(List<Member> nodes, long previouslyIssued, int maxVoters) {
-        int voterCount = nodes.size() < DEFAULT_VOTER_COUNT ? 1 : nodes.size() < maxVoters ? DEFAULT_VOTER_COUNT : maxVoters;
+        int voterCount =
+                nodes.size() < DEFAULT_VOTER_COUNT
+                        ? 1
+                        : nodes.size() < maxVoters ? DEFAULT_VOTER_COUNT : maxVoters;
         var ranked = new ArrayList<>(nodes);
         ranked.sort(
-                Comparator.comparing((Member node) -> voterCount == 1 || !isFirstWitness(node, nodes))
+                Comparator.comparing(
+                                (Member node) -> voterCount == 1 || !isFirstWitness(node, nodes))
                         .thenComparing(node -> !node.hasVote()));
-        var voterNames = ranked.stream().limit(voterCount).map(Member::name).collect(Collectors.toSet());
+        var voterNames =
+                ranked.stream().limit(voterCount).map(Member::name).collect(Collectors.toSet());
         var updated = new ArrayList<Member>();
         long raftIdsIssued = previouslyIssued;
         for (var node : nodes) {

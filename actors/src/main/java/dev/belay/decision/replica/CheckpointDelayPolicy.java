@@ -23,6 +23,7 @@ public final class CheckpointDelayPolicy {
 
     /**
      * Statistics for checkpoints that were taken with the same delay.
+     *
      * @param onDemand how many of them were triggered before the delay had elapsed
      */
     public record Sample(int checkpoints, int onDemand, Duration typicalPause) {}
@@ -47,9 +48,11 @@ public final class CheckpointDelayPolicy {
     }
 
     /** Returns the delay to use from now on, given a sample taken with the current delay. */
-    public static Duration nextDelay(Duration currentDelay, Sample sample, Duration budget, Bounds bounds) {
+    public static Duration nextDelay(
+            Duration currentDelay, Sample sample, Duration budget, Bounds bounds) {
         // If most checkpoints are on demand, changing the delay has no effect.
-        if (sample.checkpoints() < MIN_SAMPLE_SIZE || 2 * sample.onDemand() > sample.checkpoints()) {
+        if (sample.checkpoints() < MIN_SAMPLE_SIZE
+                || 2 * sample.onDemand() > sample.checkpoints()) {
             return currentDelay;
         }
         var preferredDelay = bounds.clamp(budget);
@@ -57,7 +60,11 @@ public final class CheckpointDelayPolicy {
         if (minDelay.compareTo(preferredDelay) <= 0) {
             return preferredDelay;
         }
-        boolean isNearMinDelay = Math.abs(currentDelay.toNanos() - minDelay.toNanos()) < HYSTERESIS_RATIO * minDelay.toNanos();
-        return isNearMinDelay && currentDelay.compareTo(preferredDelay) > 0 ? currentDelay : minDelay;
+        boolean isNearMinDelay =
+                Math.abs(currentDelay.toNanos() - minDelay.toNanos())
+                        < HYSTERESIS_RATIO * minDelay.toNanos();
+        return isNearMinDelay && currentDelay.compareTo(preferredDelay) > 0
+                ? currentDelay
+                : minDelay;
     }
 }

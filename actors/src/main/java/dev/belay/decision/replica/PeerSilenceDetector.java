@@ -6,9 +6,11 @@ import java.time.Duration;
  * Detects missing heartbeats between two servers that replicate a VM. Times are readings of the
  * local monotonic clock. Silence does not prove that the peer has failed. It only lets this server
  * ask for permission to continue alone.
+ *
  * @param reported whether the current silence has already been reported
  */
-public record PeerSilenceDetector(Duration lastHeartbeatAt, Duration lastCheckAt, boolean reported) {
+public record PeerSilenceDetector(
+        Duration lastHeartbeatAt, Duration lastCheckAt, boolean reported) {
     public record CheckResult(PeerSilenceDetector next, boolean becameSilent) {}
 
     public static PeerSilenceDetector startingAt(Duration now) {
@@ -28,6 +30,8 @@ public record PeerSilenceDetector(Duration lastHeartbeatAt, Duration lastCheckAt
             return new CheckResult(new PeerSilenceDetector(now, now, reported), false);
         }
         boolean isSilent = now.minus(lastHeartbeatAt).compareTo(timeout) > 0;
-        return new CheckResult(new PeerSilenceDetector(lastHeartbeatAt, now, reported || isSilent), isSilent && !reported);
+        return new CheckResult(
+                new PeerSilenceDetector(lastHeartbeatAt, now, reported || isSilent),
+                isSilent && !reported);
     }
 }

@@ -4,11 +4,11 @@ import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaState.Borrowing;
-import dev.belay.decision.replica.ReplicaState.Syncing;
-import dev.belay.decision.replica.ReplicaState.Secondary;
+import dev.belay.decision.replica.ReplicaState.MigratingToLender;
 import dev.belay.decision.replica.ReplicaState.Primary;
 import dev.belay.decision.replica.ReplicaState.Running;
-import dev.belay.decision.replica.ReplicaState.MigratingToLender;
+import dev.belay.decision.replica.ReplicaState.Secondary;
+import dev.belay.decision.replica.ReplicaState.Syncing;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
 import java.util.Optional;
@@ -25,10 +25,12 @@ final class ReplicaBorrowing {
     static Transition<ReplicaState, ReplicaCommand> borrow(
             ReplicaState state, Running running, RunRight mirror) {
         return switch (running.role()) {
-            case Primary(var secondary) when secondary.equals(mirror) -> startBorrowing(state, running, mirror, 1);
+            case Primary(var secondary) when secondary.equals(mirror) ->
+                    startBorrowing(state, running, mirror, 1);
             // The node process has restarted, so the sync may have completed although the role is
             // still Syncing.
-            case Syncing(var secondary, var inProgress) when secondary.equals(mirror) && !inProgress ->
+            case Syncing(var secondary, var inProgress)
+                    when secondary.equals(mirror) && !inProgress ->
                     startBorrowing(state, running, mirror, 1);
             case Borrowing(var lender, var attempts, var inProgress)
                     when lender.equals(mirror) && attempts > 0 && !inProgress ->
@@ -39,7 +41,8 @@ final class ReplicaBorrowing {
                     isSent
                             ? onGuestSent(state, running, lender)
                             // Borrow makes the hypervisor abort the migration and report the abort.
-                            : Transition.of(state, new ReplicaCommand.Borrow(running.runRight(), mirror));
+                            : Transition.of(
+                                    state, new ReplicaCommand.Borrow(running.runRight(), mirror));
             default -> Transition.of(state);
         };
     }
@@ -55,18 +58,22 @@ final class ReplicaBorrowing {
      * Completes the switch to the mirror's disks. This clears the recorded problem, because the
      * local disks are no longer used.
      */
-    static Transition<ReplicaState, ReplicaCommand> onDisksBorrowed(ReplicaState state, Running running, RunRight mirror) {
+    static Transition<ReplicaState, ReplicaCommand> onDisksBorrowed(
+            ReplicaState state, Running running, RunRight mirror) {
         return isSwitchingToMirror(running, mirror)
                 ? Transition.of(
                         state.withPhase(
-                                running.with(new Borrowing(mirror, 0, false)).with(Optional.empty())))
+                                running.with(new Borrowing(mirror, 0, false))
+                                        .with(Optional.empty())))
                 : Transition.of(state);
     }
 
     static Transition<ReplicaState, ReplicaCommand> onBorrowFailed(
             ReplicaState state, Running running, RunRight mirror) {
-        return isSwitchingToMirror(running, mirror) && running.role() instanceof Borrowing(_, var attempts, _)
-                ? Transition.of(state.withPhase(running.with(new Borrowing(mirror, attempts, false))))
+        return isSwitchingToMirror(running, mirror)
+                        && running.role() instanceof Borrowing(_, var attempts, _)
+                ? Transition.of(
+                        state.withPhase(running.with(new Borrowing(mirror, attempts, false))))
                 : Transition.of(state);
     }
 
@@ -82,12 +89,14 @@ final class ReplicaBorrowing {
             ReplicaState state, Running running, VmAction.StartSync command) {
         var lender = command.secondary();
         return switch (running.role()) {
-            case Borrowing(var mirror, var attempts, _) when mirror.equals(lender) && attempts == 0 ->
+            case Borrowing(var mirror, var attempts, _)
+                    when mirror.equals(lender) && attempts == 0 ->
                     Transition.of(
                             state.withPhase(running.with(new MigratingToLender(lender, false))),
                             new ReplicaCommand.Sync(running.runRight(), lender, command.address()));
             // The guest must finish switching to the mirror's disks before it can migrate.
-            case Borrowing(var mirror, var attempts, _) when mirror.equals(lender) && attempts > 0 ->
+            case Borrowing(var mirror, var attempts, _)
+                    when mirror.equals(lender) && attempts > 0 ->
                     borrow(state, running, lender);
             case MigratingToLender(var target, var isSent) when target.equals(lender) && isSent ->
                     onGuestSent(state, running, lender);
@@ -95,7 +104,8 @@ final class ReplicaBorrowing {
         };
     }
 
-    static Transition<ReplicaState, ReplicaCommand> onGuestSent(ReplicaState state, Running running, RunRight lender) {
+    static Transition<ReplicaState, ReplicaCommand> onGuestSent(
+            ReplicaState state, Running running, RunRight lender) {
         return Transition.of(
                 state.withPhase(running.with(new MigratingToLender(lender, true))),
                 new ReplicaCommand.NotifyEntity(new VmInput.GuestSent(running.runRight(), lender)));
@@ -127,7 +137,8 @@ final class ReplicaBorrowing {
                 ? Transition.of(
                         state,
                         new ReplicaCommand.NotifyEntity(
-                                new VmInput.SyncFailed(primary, running.runRight(), failure.reason())))
+                                new VmInput.SyncFailed(
+                                        primary, running.runRight(), failure.reason())))
                 : Transition.of(state);
     }
 }

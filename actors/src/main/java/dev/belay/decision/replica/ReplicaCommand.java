@@ -1,14 +1,14 @@
 package dev.belay.decision.replica;
 
-import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.VmInput;
-import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 
@@ -28,10 +28,16 @@ public sealed interface ReplicaCommand {
      * Starts the replica. The reply is {@code Started}, {@code StartedAndExited} or {@code
      * StartFailed}.
      */
-    record Launch(RunRight runRight, VmSpec spec, DiskHistory diskHistory) implements ReplicaCommand {}
+    record Launch(RunRight runRight, VmSpec spec, DiskHistory diskHistory)
+            implements ReplicaCommand {}
 
     /** Prepares a secondary. The reply is {@code SecondaryPrepared} or {@code StartFailed}. */
-    record Prepare(RunRight runRight, RunRight primary, PairPurpose purpose, VmSpec spec, DiskHistory diskHistory)
+    record Prepare(
+            RunRight runRight,
+            RunRight primary,
+            PairPurpose purpose,
+            VmSpec spec,
+            DiskHistory diskHistory)
             implements ReplicaCommand {}
 
     /** Waits until the secondary is in sync. The only possible reply is {@code SecondaryInSync}. */
@@ -41,7 +47,8 @@ public sealed interface ReplicaCommand {
      * Syncs a secondary. The replies are {@code SyncProgressed}, then {@code SyncCompleted} or
      * {@code SyncFailed}.
      */
-    record Sync(RunRight runRight, RunRight secondary, PairAddress address) implements ReplicaCommand {}
+    record Sync(RunRight runRight, RunRight secondary, PairAddress address)
+            implements ReplicaCommand {}
 
     /**
      * Continues without the peer (the loser). The reply is {@code WentSolo} or {@code

@@ -37,7 +37,8 @@ public sealed interface ReplicaInput {
     record Started(RunRight runRight, long durationMs, String detail) implements ReplicaInput {}
 
     /** The secondary waits for its primary at this address. */
-    record SecondaryPrepared(RunRight runRight, RunRight primary, PairAddress address) implements ReplicaInput {}
+    record SecondaryPrepared(RunRight runRight, RunRight primary, PairAddress address)
+            implements ReplicaInput {}
 
     /** The local secondary is in sync with its primary, and its disks are complete. */
     record SecondaryInSync(RunRight runRight, RunRight primary) implements ReplicaInput {}
@@ -55,14 +56,16 @@ public sealed interface ReplicaInput {
 
     /**
      * The sync to this secondary failed.
+     *
      * @param rolledBack whether the primary runs as a standalone replica again. If not, the guest
-     * may be paused.
+     *     may be paused.
      */
     record SyncFailed(RunRight runRight, RunRight secondary, String reason, boolean rolledBack)
             implements ReplicaInput {}
 
     /** The replica now runs standalone, without its former peer (the loser). */
-    record WentSolo(RunRight runRight, RunRight loser, List<Timing> timings) implements ReplicaInput {
+    record WentSolo(RunRight runRight, RunRight loser, List<Timing> timings)
+            implements ReplicaInput {
         public WentSolo {
             timings = List.copyOf(timings);
         }
@@ -73,13 +76,15 @@ public sealed interface ReplicaInput {
     /** The guest has switched from its outdated local disks to the mirror's disks. */
     record DisksBorrowed(RunRight runRight, RunRight mirror) implements ReplicaInput {}
 
-    record BorrowFailed(RunRight runRight, RunRight mirror, String reason) implements ReplicaInput {}
+    record BorrowFailed(RunRight runRight, RunRight mirror, String reason)
+            implements ReplicaInput {}
 
     /** The replica started successfully, but has exited since. */
     record StartedAndExited(RunRight runRight, String detail) implements ReplicaInput {}
 
     /**
      * The start failed or timed out, and may have left processes running.
+     *
      * @param neverRan whether it is certain that the guest's CPUs never ran and never will
      */
     record StartFailed(RunRight runRight, String reason, boolean retryElsewhere, boolean neverRan)
@@ -87,8 +92,9 @@ public sealed interface ReplicaInput {
 
     /**
      * The hypervisor has terminated all of the VM's processes up to and including this epoch.
+     *
      * @param killReason a message for users, present if the guest ignored a shutdown request and
-     * was killed
+     *     was killed
      */
     record StopCompleted(RunRight runRight, Optional<String> killReason) implements ReplicaInput {
         public StopCompleted(RunRight runRight) {

@@ -4,29 +4,32 @@ import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaCommand.AwaitSync;
-import dev.belay.decision.replica.ReplicaCommand.Terminate;
 import dev.belay.decision.replica.ReplicaCommand.GoSolo;
+import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
 import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
 import dev.belay.decision.replica.ReplicaCommand.Prepare;
 import dev.belay.decision.replica.ReplicaCommand.Sync;
-import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
+import dev.belay.decision.replica.ReplicaCommand.Terminate;
 import dev.belay.decision.replica.ReplicaState.Alone;
-import dev.belay.decision.replica.ReplicaState.PairRole;
 import dev.belay.decision.replica.ReplicaState.Borrowing;
-import dev.belay.decision.replica.ReplicaState.Syncing;
-import dev.belay.decision.replica.ReplicaState.Secondary;
 import dev.belay.decision.replica.ReplicaState.GoingSolo;
-import dev.belay.decision.replica.ReplicaState.Stopping;
+import dev.belay.decision.replica.ReplicaState.MigratingToLender;
+import dev.belay.decision.replica.ReplicaState.PairRole;
 import dev.belay.decision.replica.ReplicaState.Primary;
 import dev.belay.decision.replica.ReplicaState.Running;
-import dev.belay.decision.replica.ReplicaState.MigratingToLender;
+import dev.belay.decision.replica.ReplicaState.Secondary;
+import dev.belay.decision.replica.ReplicaState.Stopping;
+import dev.belay.decision.replica.ReplicaState.Syncing;
 import dev.belay.model.RunRight;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * State transitions for pairing a running replica (one VM's process on one server) with a peer on another server, and for leaving the pair. Commands come from the VM's entity (the cluster-wide actor that manages the VM). To go solo is to continue without the peer, which is then called the loser.
+ * State transitions for pairing a running replica (one VM's process on one server) with a peer on
+ * another server, and for leaving the pair. Commands come from the VM's entity (the cluster-wide
+ * actor that manages the VM). To go solo is to continue without the peer, which is then called the
+ * loser.
  *
  * <pre>
  *  Alone --sync--> Syncing --SyncCompleted--> Primary     Secondary
@@ -36,7 +39,10 @@ import java.util.Optional;
  *   +--------------- WentSolo --------------- GoingSolo <-----+
  * </pre>
  *
- * <p>A replica syncs each secondary at most once, even across node restarts. To ensure this, it raises the persisted epoch floor (the highest epoch already used on this server) to the secondary's epoch. A delayed command therefore never restarts an abandoned sync. A replica leaves its peer only if the command refers to that peer or to a newer peer.
+ * <p>A replica syncs each secondary at most once, even across node restarts. To ensure this, it
+ * raises the persisted epoch floor (the highest epoch already used on this server) to the
+ * secondary's epoch. A delayed command therefore never restarts an abandoned sync. A replica leaves
+ * its peer only if the command refers to that peer or to a newer peer.
  */
 public final class ReplicaPairing {
     /**
@@ -60,8 +66,10 @@ public final class ReplicaPairing {
         return Transition.of(
                 state,
                 address.filter(preparedAddress -> preparedAddress.purpose() == command.purpose())
-                        .<ReplicaCommand>map(
-                                preparedAddress -> new NotifyEntity(new VmInput.SecondaryReady(running.runRight(), preparedAddress)))
+                        .<ReplicaCommand>map(preparedAddress ->
+                                new NotifyEntity(
+                                        new VmInput.SecondaryReady(
+                                                running.runRight(), preparedAddress)))
                         .orElse(command));
     }
 
@@ -71,10 +79,14 @@ public final class ReplicaPairing {
      */
     static Transition<ReplicaState, ReplicaCommand> onPrepared(
             ReplicaState state, Running running, ReplicaInput.SecondaryPrepared prepared) {
-        return running.role() instanceof Secondary(var primary, _) && primary.equals(prepared.primary())
+        return running.role() instanceof Secondary(var primary, _)
+                        && primary.equals(prepared.primary())
                 ? Transition.of(
-                        state.withPhase(running.with(new Secondary(primary, Optional.of(prepared.address())))),
-                        new NotifyEntity(new VmInput.SecondaryReady(running.runRight(), prepared.address())))
+                        state.withPhase(
+                                running.with(
+                                        new Secondary(primary, Optional.of(prepared.address())))),
+                        new NotifyEntity(
+                                new VmInput.SecondaryReady(running.runRight(), prepared.address())))
                 : Transition.of(state);
     }
 
@@ -91,7 +103,10 @@ public final class ReplicaPairing {
     static Transition<ReplicaState, ReplicaCommand> onSecondaryInSync(
             ReplicaState state, Running running, ReplicaInput.SecondaryInSync event) {
         return isSecondaryOf(running, event.primary())
-                ? Transition.of(state, new NotifyEntity(new VmInput.SyncConfirmed(event.primary(), running.runRight())))
+                ? Transition.of(
+                        state,
+                        new NotifyEntity(
+                                new VmInput.SyncConfirmed(event.primary(), running.runRight())))
                 : Transition.of(state);
     }
 
@@ -129,13 +144,16 @@ public final class ReplicaPairing {
             case Primary s when s.secondary().equals(secondary) ->
                     Transition.of(
                             state,
-                            new NotifyEntity(new VmInput.SyncCompleted(running.runRight(), secondary, List.of())));
+                            new NotifyEntity(
+                                    new VmInput.SyncCompleted(
+                                            running.runRight(), secondary, List.of())));
             // A newer secondary implies that the current secondary has been abandoned.
             case Syncing s when secondary.epoch().isAfter(s.secondary().epoch()) ->
                     startGoingSolo(state, running, s.secondary(), 1);
             case Primary s when secondary.epoch().isAfter(s.secondary().epoch()) ->
                     startGoingSolo(state, running, s.secondary(), 1);
-            case Borrowing _, MigratingToLender _ -> ReplicaBorrowing.migrateToLender(state, running, command);
+            case Borrowing _, MigratingToLender _ ->
+                    ReplicaBorrowing.migrateToLender(state, running, command);
             case Syncing _, Primary _, Secondary _, GoingSolo _ -> Transition.of(state);
         };
     }
@@ -156,7 +174,8 @@ public final class ReplicaPairing {
 
     static Transition<ReplicaState, ReplicaCommand> onSyncCompleted(
             ReplicaState state, Running running, ReplicaInput.SyncCompleted event) {
-        if (running.role() instanceof MigratingToLender(var lender, _) && lender.equals(event.secondary())) {
+        if (running.role() instanceof MigratingToLender(var lender, _)
+                && lender.equals(event.secondary())) {
             return ReplicaBorrowing.onGuestSent(state, running, lender);
         }
         return isSyncing(running, event.secondary())
@@ -171,8 +190,11 @@ public final class ReplicaPairing {
     static Transition<ReplicaState, ReplicaCommand> onSyncFailed(
             ReplicaState state, Running running, ReplicaInput.SyncFailed failure) {
         var secondary = failure.secondary();
-        if (running.role() instanceof MigratingToLender(var lender, var isSent) && lender.equals(secondary)) {
-            return isSent ? Transition.of(state) : ReplicaBorrowing.onMigrationFailed(state, running, failure);
+        if (running.role() instanceof MigratingToLender(var lender, var isSent)
+                && lender.equals(secondary)) {
+            return isSent
+                    ? Transition.of(state)
+                    : ReplicaBorrowing.onMigrationFailed(state, running, failure);
         }
         if (!isSyncing(running, secondary)) {
             return Transition.of(state);
@@ -186,7 +208,8 @@ public final class ReplicaPairing {
         }
         return Transition.of(
                 state.withPhase(withoutPeer(running)),
-                new NotifyEntity(new VmInput.SyncFailed(running.runRight(), secondary, failure.reason())));
+                new NotifyEntity(
+                        new VmInput.SyncFailed(running.runRight(), secondary, failure.reason())));
     }
 
     private static boolean isSyncing(Running running, RunRight secondary) {
@@ -204,12 +227,14 @@ public final class ReplicaPairing {
                     case Alone _ -> reportSoloDone(state, running, loser);
                     case Syncing s -> leavePeer(state, running, s.secondary(), loser);
                     case Primary s -> leavePeer(state, running, s.secondary(), loser);
-                    case Secondary s when s.primary().equals(loser) -> startGoingSolo(state, running, loser, 1);
+                    case Secondary s when s.primary().equals(loser) ->
+                            startGoingSolo(state, running, loser, 1);
                     case Secondary _, Borrowing _, MigratingToLender _ ->
                             Transition.<ReplicaState, ReplicaCommand>of(state);
                     case GoingSolo s when s.inProgress() ->
                             Transition.<ReplicaState, ReplicaCommand>of(state);
-                    case GoingSolo s when s.attempts() >= MAX_ROLE_CHANGE_ATTEMPTS -> killReplica(state, running);
+                    case GoingSolo s when s.attempts() >= MAX_ROLE_CHANGE_ATTEMPTS ->
+                            killReplica(state, running);
                     case GoingSolo s -> startGoingSolo(state, running, s.loser(), s.attempts() + 1);
                 };
         return advanceEpochFloor(state, loser, transition);
@@ -225,7 +250,9 @@ public final class ReplicaPairing {
 
     private static Transition<ReplicaState, ReplicaCommand> reportSoloDone(
             ReplicaState state, Running running, RunRight loser) {
-        return Transition.of(state, new NotifyEntity(new VmInput.SoloDone(running.runRight(), loser, List.of())));
+        return Transition.of(
+                state,
+                new NotifyEntity(new VmInput.SoloDone(running.runRight(), loser, List.of())));
     }
 
     private static Transition<ReplicaState, ReplicaCommand> startGoingSolo(
@@ -235,9 +262,11 @@ public final class ReplicaPairing {
                 new GoSolo(running.runRight(), loser));
     }
 
-    static Transition<ReplicaState, ReplicaCommand> killReplica(ReplicaState state, Running running) {
+    static Transition<ReplicaState, ReplicaCommand> killReplica(
+            ReplicaState state, Running running) {
         return Transition.of(
-                state.withPhase(new Stopping(running.runRight(), true, true)), new Terminate(running.runRight(), true));
+                state.withPhase(new Stopping(running.runRight(), true, true)),
+                new Terminate(running.runRight(), true));
     }
 
     /**
@@ -245,7 +274,9 @@ public final class ReplicaPairing {
      * with the loser.
      */
     private static Transition<ReplicaState, ReplicaCommand> advanceEpochFloor(
-            ReplicaState oldState, RunRight loser, Transition<ReplicaState, ReplicaCommand> transition) {
+            ReplicaState oldState,
+            RunRight loser,
+            Transition<ReplicaState, ReplicaCommand> transition) {
         if (!loser.epoch().isAfter(oldState.epochFloor())) {
             return transition;
         }
@@ -270,7 +301,8 @@ public final class ReplicaPairing {
             ReplicaState state, Running running, ReplicaInput.GoSoloFailed failure) {
         return running.role() instanceof GoingSolo(var loser, var attempts, _)
                         && loser.equals(failure.loser())
-                ? Transition.of(state.withPhase(running.with(new GoingSolo(loser, attempts, false))))
+                ? Transition.of(
+                        state.withPhase(running.with(new GoingSolo(loser, attempts, false))))
                 : Transition.of(state);
     }
 
@@ -280,7 +312,8 @@ public final class ReplicaPairing {
 
     /** Returns the replica as standalone, and clears any problem that concerned the pair. */
     private static Running withoutPeer(Running running) {
-        return running.with(new Alone()).with(running.problem().filter(report -> !isPairProblem(report)));
+        return running.with(new Alone())
+                .with(running.problem().filter(report -> !isPairProblem(report)));
     }
 
     // ---- Problems
@@ -289,19 +322,24 @@ public final class ReplicaPairing {
      * Reports a problem and stores it for later queries. A stored guest problem takes precedence
      * over a new pair problem.
      */
-    static Transition<ReplicaState, ReplicaCommand> onProblem(ReplicaState state, Running running, VmInput report) {
+    static Transition<ReplicaState, ReplicaCommand> onProblem(
+            ReplicaState state, Running running, VmInput report) {
         if (report instanceof VmInput.DiskStalled) {
             // Not stored, because the disk may respond again before the entity's next query.
             return Transition.of(state, new NotifyEntity(report));
         }
         if (!isPairProblem(report)) {
-            return Transition.of(state.withPhase(running.with(Optional.of(report))), new NotifyEntity(report));
+            return Transition.of(
+                    state.withPhase(running.with(Optional.of(report))), new NotifyEntity(report));
         }
         if (peerOf(running.role()).isEmpty()) {
             return Transition.of(state);
         }
-        boolean hasNoGuestProblem = running.problem().filter(existing -> !isPairProblem(existing)).isEmpty();
-        return Transition.of(state.withPhase(hasNoGuestProblem ? running.with(Optional.of(report)) : running), new NotifyEntity(report));
+        boolean hasNoGuestProblem =
+                running.problem().filter(existing -> !isPairProblem(existing)).isEmpty();
+        return Transition.of(
+                state.withPhase(hasNoGuestProblem ? running.with(Optional.of(report)) : running),
+                new NotifyEntity(report));
     }
 
     private static boolean isPairProblem(VmInput report) {

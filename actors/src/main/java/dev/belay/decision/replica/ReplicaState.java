@@ -12,6 +12,7 @@ import java.util.Optional;
  * The state of a replica, which is one VM's process on one server. The VM's entity (the
  * cluster-wide actor that manages the VM) authorizes each start with a {@link RunRight}. Each run
  * right has a higher epoch than the previous one.
+ *
  * @param epochFloor a persisted limit: only higher epochs may start on this server
  * @param phase the lifecycle phase of the newest replica
  */
@@ -43,14 +44,17 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
                 ? ReplicaPairing.peerOf(running.role())
                         .map(peer ->
                                 new ActivePair(
-                                        running.runRight(), peer, !(running.role() instanceof Secondary)))
+                                        running.runRight(),
+                                        peer,
+                                        !(running.role() instanceof Secondary)))
                 : Optional.empty();
     }
 
     /**
      * The local replica and its peer.
+     *
      * @param isPrimary whether the local replica is the primary. A secondary learns that lockstep
-     * has begun only when it receives a message from its primary.
+     *     has begun only when it receives a message from its primary.
      */
     public record ActivePair(RunRight local, RunRight peer, boolean isPrimary) {}
 
@@ -61,15 +65,18 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The hypervisor is starting the replica.
+     *
      * @param pendingStop a stop command that arrived during the start
      */
     public record Starting(RunRight runRight, Optional<StopReplica> pendingStop) implements Phase {}
 
     /**
      * The replica is running.
+     *
      * @param problem a problem that is reported again whenever the entity asks
      */
-    public record Running(RunRight runRight, String detail, Optional<VmInput> problem, PairRole role)
+    public record Running(
+            RunRight runRight, String detail, Optional<VmInput> problem, PairRole role)
             implements Phase {
         public Running(RunRight runRight, String detail, Optional<VmInput> problem) {
             this(runRight, detail, problem, new Alone());
@@ -91,8 +98,9 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The replica is syncing its secondary.
+     *
      * @param inProgress false if the sync failed without a rollback, or was discovered at node
-     * startup. In those cases, the sync's status must be queried from the hypervisor.
+     *     startup. In those cases, the sync's status must be queried from the hypervisor.
      */
     public record Syncing(RunRight secondary, boolean inProgress) implements PairRole {}
 
@@ -101,36 +109,42 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The replica waits for its primary or is in sync with it. Its output never reaches clients.
+     *
      * @param address where it listens for the primary, or empty if the node process has restarted
-     * since
+     *     since
      */
     public record Secondary(RunRight primary, Optional<PairAddress> address) implements PairRole {}
 
     /**
      * The pair has split, and this replica is switching to standalone operation.
+     *
      * @param loser the former peer
      * @param inProgress false if the switch was not possible yet, in which case the next command
-     * retries it
+     *     retries it
      */
     public record GoingSolo(RunRight loser, int attempts, boolean inProgress) implements PairRole {}
 
     /**
      * The guest uses (borrows) the mirror's disks because the local disks are outdated.
+     *
      * @param attempts the attempts to switch to those disks, or zero once the switch has succeeded
      * @param inProgress whether the switch is under way. After a failure, the next command retries
-     * it.
+     *     it.
      */
-    public record Borrowing(RunRight mirror, int attempts, boolean inProgress) implements PairRole {}
+    public record Borrowing(RunRight mirror, int attempts, boolean inProgress)
+            implements PairRole {}
 
     /**
      * The guest is migrating to the mirror whose disks it borrows (the lender).
+     *
      * @param sent whether the lender has received the complete guest. If so, the guest must never
-     * resume on this server.
+     *     resume on this server.
      */
     public record MigratingToLender(RunRight lender, boolean sent) implements PairRole {}
 
     /**
      * The hypervisor is stopping the replica.
+     *
      * @param inProgress false if the stop failed, in which case the next command retries it
      */
     public record Stopping(RunRight runRight, boolean kill, boolean inProgress) implements Phase {}
@@ -138,9 +152,11 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
     /**
      * A failed start may have left processes running. They are terminated before the failure is
      * reported (safety.md 6).
+     *
      * @param inProgress false if the cleanup failed, in which case the next command retries it
      */
-    public record CleaningUp(RunRight runRight, VmInput.ReplicaStartFailed report, boolean inProgress)
+    public record CleaningUp(
+            RunRight runRight, VmInput.ReplicaStartFailed report, boolean inProgress)
             implements Phase {}
 
     /** The replica has terminated. The report is sent again whenever the entity asks. */

@@ -6,17 +6,17 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.VmInput.ReplicaGone;
 import dev.belay.decision.VmInput.Timing;
-import dev.belay.decision.replica.ReplicaCommand.Terminate;
-import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
 import dev.belay.decision.replica.ReplicaCommand.Launch;
-import dev.belay.decision.replica.ReplicaCommand.Prepare;
 import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
+import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
+import dev.belay.decision.replica.ReplicaCommand.Prepare;
+import dev.belay.decision.replica.ReplicaCommand.Terminate;
+import dev.belay.decision.replica.ReplicaState.Absent;
 import dev.belay.decision.replica.ReplicaState.CleaningUp;
-import dev.belay.decision.replica.ReplicaState.Terminated;
+import dev.belay.decision.replica.ReplicaState.Running;
 import dev.belay.decision.replica.ReplicaState.Starting;
 import dev.belay.decision.replica.ReplicaState.Stopping;
-import dev.belay.decision.replica.ReplicaState.Absent;
-import dev.belay.decision.replica.ReplicaState.Running;
+import dev.belay.decision.replica.ReplicaState.Terminated;
 import dev.belay.model.RunRight;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +24,9 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * The pure state machine for a replica, which is one VM's process on one server. It executes the commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a {@link RunRight} with a higher epoch than the previous start.
+ * The pure state machine for a replica, which is one VM's process on one server. It executes the
+ * commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a {@link
+ * RunRight} with a higher epoch than the previous start.
  *
  * <pre>
  *                     +-- StartFailed --> CleaningUp --StopCompleted--+
@@ -36,7 +38,11 @@ import java.util.function.Function;
  *  Terminated --start with a newer epoch--> Starting
  * </pre>
  *
- * <p>The epoch floor is the highest epoch that this server has started or rejected. It is persisted before the hypervisor is called, so an epoch starts at most once, even across node restarts (safety.md 19). A replica is reported as not running only when all its processes have exited and the floor prevents it from starting again (safety.md 6). {@link ReplicaPairing} handles the interaction with a peer on another server.
+ * <p>The epoch floor is the highest epoch that this server has started or rejected. It is persisted
+ * before the hypervisor is called, so an epoch starts at most once, even across node restarts
+ * (safety.md 19). A replica is reported as not running only when all its processes have exited and
+ * the floor prevents it from starting again (safety.md 6). {@link ReplicaPairing} handles the
+ * interaction with a peer on another server.
  */
 public final class ReplicaStateMachine {
     private ReplicaStateMachine() {}
@@ -57,15 +63,21 @@ public final class ReplicaStateMachine {
                             : ifRunning(
                                     state,
                                     failure.runRight(),
-                                    running -> ReplicaBorrowing.onLenderPrepareFailed(state, running, failure));
-            case ReplicaInput.StopCompleted(var runRight, var killReason) -> onStopCompleted(state, runRight, killReason);
+                                    running ->
+                                            ReplicaBorrowing.onLenderPrepareFailed(
+                                                    state, running, failure));
+            case ReplicaInput.StopCompleted(var runRight, var killReason) ->
+                    onStopCompleted(state, runRight, killReason);
             case ReplicaInput.StopFailed(var runRight, _) -> onStopFailed(state, runRight);
             case ReplicaInput.Exited(var runRight, var cause, var detail) ->
                     state.phase() instanceof Running running && running.runRight().equals(runRight)
                             ? onExited(state, runRight, cause, detail)
                             : Transition.of(state);
             case ReplicaInput.ProblemDetected(var runRight, var report) ->
-                    ifRunning(state, runRight, running -> ReplicaPairing.onProblem(state, running, report));
+                    ifRunning(
+                            state,
+                            runRight,
+                            running -> ReplicaPairing.onProblem(state, running, report));
             case ReplicaInput.SecondaryPrepared prepared -> onPrepared(state, prepared);
             case ReplicaInput.SecondaryInSync event ->
                     ifRunning(
@@ -73,18 +85,30 @@ public final class ReplicaStateMachine {
                             event.runRight(),
                             running -> ReplicaPairing.onSecondaryInSync(state, running, event));
             case ReplicaInput.SyncProgressed event ->
-                    ifRunning(state, event.runRight(), running -> ReplicaPairing.onSyncProgressed(state, running, event));
+                    ifRunning(
+                            state,
+                            event.runRight(),
+                            running -> ReplicaPairing.onSyncProgressed(state, running, event));
             case ReplicaInput.SyncCompleted event ->
                     ifRunning(
                             state,
                             event.runRight(),
                             running -> ReplicaPairing.onSyncCompleted(state, running, event));
             case ReplicaInput.SyncFailed failure ->
-                    ifRunning(state, failure.runRight(), running -> ReplicaPairing.onSyncFailed(state, running, failure));
+                    ifRunning(
+                            state,
+                            failure.runRight(),
+                            running -> ReplicaPairing.onSyncFailed(state, running, failure));
             case ReplicaInput.DisksBorrowed(var runRight, var mirror) ->
-                    ifRunning(state, runRight, running -> ReplicaBorrowing.onDisksBorrowed(state, running, mirror));
+                    ifRunning(
+                            state,
+                            runRight,
+                            running -> ReplicaBorrowing.onDisksBorrowed(state, running, mirror));
             case ReplicaInput.BorrowFailed(var runRight, var mirror, _) ->
-                    ifRunning(state, runRight, running -> ReplicaBorrowing.onBorrowFailed(state, running, mirror));
+                    ifRunning(
+                            state,
+                            runRight,
+                            running -> ReplicaBorrowing.onBorrowFailed(state, running, mirror));
             case ReplicaInput.WentSolo event ->
                     ifRunning(
                             state,
@@ -105,13 +129,24 @@ public final class ReplicaStateMachine {
         return switch (command) {
             case VmAction.StartReplica(_, var spec, var diskHistory) ->
                     start(state, context, runRight, new Launch(runRight, spec, diskHistory));
-            case VmAction.PrepareSecondary(_, var primary, var purpose, var spec, var diskHistory) ->
-                    start(state, context, runRight, new Prepare(runRight, primary, purpose, spec, diskHistory));
+            case VmAction.PrepareSecondary(
+                            _,
+                            var primary,
+                            var purpose,
+                            var spec,
+                            var diskHistory) ->
+                    start(
+                            state,
+                            context,
+                            runRight,
+                            new Prepare(runRight, primary, purpose, spec, diskHistory));
             case VmAction.StopReplica stop -> stop(state, stop);
-            case VmAction.CheckRunning _ -> onStatusQuery(state, context, runRight, Optional.empty());
+            case VmAction.CheckRunning _ ->
+                    onStatusQuery(state, context, runRight, Optional.empty());
             case VmAction.CheckRunningInLockstep(_, var peer) ->
                     onStatusQuery(state, context, runRight, Optional.of(peer));
-            case VmAction.CheckDiskJob(var job) -> Transition.of(state, new ReplicaCommand.CheckJob(job));
+            case VmAction.CheckDiskJob(var job) ->
+                    Transition.of(state, new ReplicaCommand.CheckJob(job));
             case VmAction.CheckGuestHealth _ ->
                     ifRunning(
                             state,
@@ -123,30 +158,47 @@ public final class ReplicaStateMachine {
                                                     new VmInput.GuestHealthReported(
                                                             runRight, context.problem()))));
             case VmAction.AwaitSync await ->
-                    ifRunning(state, runRight, running -> ReplicaPairing.awaitSync(state, running, await));
+                    ifRunning(
+                            state,
+                            runRight,
+                            running -> ReplicaPairing.awaitSync(state, running, await));
             case VmAction.StartSync sync ->
-                    ifRunning(state, runRight, running -> ReplicaPairing.sync(state, running, sync));
+                    ifRunning(
+                            state, runRight, running -> ReplicaPairing.sync(state, running, sync));
             case VmAction.GoSolo solo ->
-                    ifRunning(state, runRight, running -> ReplicaPairing.goSolo(state, running, solo));
+                    ifRunning(
+                            state,
+                            runRight,
+                            running -> ReplicaPairing.goSolo(state, running, solo));
             case VmAction.BorrowDisks(_, var mirror) ->
-                    ifRunning(state, runRight, running -> ReplicaBorrowing.borrow(state, running, mirror));
+                    ifRunning(
+                            state,
+                            runRight,
+                            running -> ReplicaBorrowing.borrow(state, running, mirror));
             case VmAction.GrowDisks(_, var disks) ->
                     ifRunning(
                             state,
                             runRight,
                             running ->
                                     running.role() instanceof ReplicaState.Alone
-                                            ? Transition.of(state, new ReplicaCommand.GrowDisks(runRight, disks))
+                                            ? Transition.of(
+                                                    state,
+                                                    new ReplicaCommand.GrowDisks(runRight, disks))
                                             : Transition.of(state));
             case VmAction.SetIsos(_, var drives) ->
                     ifRunning(
                             state,
                             runRight,
-                            _ -> Transition.of(state, new ReplicaCommand.InsertIsos(runRight, drives)));
+                            _ ->
+                                    Transition.of(
+                                            state,
+                                            new ReplicaCommand.InsertIsos(runRight, drives)));
             // No state check is needed here. The hypervisor checks for lockstep, and the entity
             // receives HandOver in any case.
             case VmAction.ForceCheckpoint(_, var secondary, var userRequested) ->
-                    Transition.of(state, new ReplicaCommand.TakeCheckpoint(runRight, secondary, userRequested));
+                    Transition.of(
+                            state,
+                            new ReplicaCommand.TakeCheckpoint(runRight, secondary, userRequested));
         };
     }
 
@@ -166,16 +218,22 @@ public final class ReplicaStateMachine {
     // ---- start
 
     private static Transition<ReplicaState, ReplicaCommand> start(
-            ReplicaState state, ReplicaContext context, RunRight runRight, ReplicaCommand startCommand) {
+            ReplicaState state,
+            ReplicaContext context,
+            RunRight runRight,
+            ReplicaCommand startCommand) {
         return switch (state.phase()) {
-            case Running s when s.runRight().equals(runRight) && startCommand instanceof Prepare command ->
+            case Running s
+                    when s.runRight().equals(runRight) && startCommand instanceof Prepare command ->
                     ReplicaPairing.prepare(state, s, command);
             case Running s when s.runRight().equals(runRight) ->
                     Transition.of(
                             state,
-                            new NotifyEntity(new VmInput.ReplicaStarted(runRight, s.detail(), List.of())));
+                            new NotifyEntity(
+                                    new VmInput.ReplicaStarted(runRight, s.detail(), List.of())));
             case CleaningUp s when s.runRight().equals(runRight) -> retryCleanup(state, s);
-            case Terminated s when s.runRight().equals(runRight) -> Transition.of(state, new NotifyEntity(s.report()));
+            case Terminated s when s.runRight().equals(runRight) ->
+                    Transition.of(state, new NotifyEntity(s.report()));
             // Send ReplicaGone only in these two phases, because they have no process left. A QEMU
             // process that is being killed still counts as running.
             case Absent _, Terminated _ when !runRight.epoch().isAfter(state.epochFloor()) ->
@@ -186,7 +244,8 @@ public final class ReplicaStateMachine {
                                             runRight,
                                             Cause.STOPPED,
                                             "this epoch was already started and stopped on this server")));
-            case Stopping s when !s.inProgress() && !runRight.epoch().isAfter(s.runRight().epoch()) ->
+            case Stopping s
+                    when !s.inProgress() && !runRight.epoch().isAfter(s.runRight().epoch()) ->
                     retryStop(state, s);
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _
                     when !runRight.epoch().isAfter(state.epochFloor()) ->
@@ -202,12 +261,18 @@ public final class ReplicaStateMachine {
     }
 
     private static Transition<ReplicaState, ReplicaCommand> launch(
-            ReplicaState state, ReplicaContext context, RunRight runRight, ReplicaCommand startCommand) {
+            ReplicaState state,
+            ReplicaContext context,
+            RunRight runRight,
+            ReplicaCommand startCommand) {
         if (!context.hasValidLease()) {
             var next = state.withEpochFloorAtLeast(runRight.epoch());
             var failure =
                     new VmInput.ReplicaStartFailed(
-                            runRight, "the server has no valid lease for its incarnation", true, true);
+                            runRight,
+                            "the server has no valid lease for its incarnation",
+                            true,
+                            true);
             return next.phase() instanceof Absent || next.phase() instanceof Terminated
                     ? Transition.of(
                             next.withPhase(new Terminated(runRight, failure)),
@@ -249,7 +314,10 @@ public final class ReplicaStateMachine {
             ReplicaState state, ReplicaInput.SecondaryPrepared prepared) {
         var runRight = prepared.runRight();
         if (!isStarting(state, runRight)) {
-            return ifRunning(state, runRight, running -> ReplicaPairing.onPrepared(state, running, prepared));
+            return ifRunning(
+                    state,
+                    runRight,
+                    running -> ReplicaPairing.onPrepared(state, running, prepared));
         }
         return applyPendingStop(
                 state,
@@ -260,8 +328,10 @@ public final class ReplicaStateMachine {
                                         "waiting for " + prepared.primary(),
                                         Optional.empty(),
                                         new ReplicaState.Secondary(
-                                                prepared.primary(), Optional.of(prepared.address())))),
-                        new NotifyEntity(new VmInput.SecondaryReady(runRight, prepared.address()))));
+                                                prepared.primary(),
+                                                Optional.of(prepared.address())))),
+                        new NotifyEntity(
+                                new VmInput.SecondaryReady(runRight, prepared.address()))));
     }
 
     /** Applies a stop command that arrived while the replica was starting. */
@@ -286,7 +356,9 @@ public final class ReplicaStateMachine {
         var report =
                 new VmInput.ReplicaStartFailed(
                         runRight, failure.reason(), failure.retryElsewhere(), failure.neverRan());
-        return Transition.of(state.withPhase(new CleaningUp(runRight, report, true)), new Terminate(runRight, true));
+        return Transition.of(
+                state.withPhase(new CleaningUp(runRight, report, true)),
+                new Terminate(runRight, true));
     }
 
     private static Transition<ReplicaState, ReplicaCommand> retryCleanup(
@@ -330,8 +402,11 @@ public final class ReplicaStateMachine {
         };
     }
 
-    private static Transition<ReplicaState, ReplicaCommand> retryStop(ReplicaState state, Stopping phase) {
-        return Transition.of(state.withPhase(new Stopping(phase.runRight(), true, true)), new Terminate(phase.runRight(), true));
+    private static Transition<ReplicaState, ReplicaCommand> retryStop(
+            ReplicaState state, Stopping phase) {
+        return Transition.of(
+                state.withPhase(new Stopping(phase.runRight(), true, true)),
+                new Terminate(phase.runRight(), true));
     }
 
     /**
@@ -339,7 +414,10 @@ public final class ReplicaStateMachine {
      * before any other command runs.
      */
     private static Transition<ReplicaState, ReplicaCommand> advanceEpochFloor(
-            ReplicaState oldState, RunRight runRight, ReplicaState newState, ReplicaCommand... commands) {
+            ReplicaState oldState,
+            RunRight runRight,
+            ReplicaState newState,
+            ReplicaCommand... commands) {
         var next = newState.withEpochFloorAtLeast(runRight.epoch());
         if (next.epochFloor().equals(oldState.epochFloor())) {
             return new Transition<>(next, List.of(commands));
@@ -356,25 +434,38 @@ public final class ReplicaStateMachine {
             case Stopping s when !s.runRight().epoch().isAfter(runRight.epoch()) -> {
                 var report =
                         new ReplicaGone(
-                                s.runRight(), Cause.STOPPED, killReason.orElse("stopped on request"));
+                                s.runRight(),
+                                Cause.STOPPED,
+                                killReason.orElse("stopped on request"));
                 var commands = new ArrayList<ReplicaCommand>();
-                killReason.ifPresent(
-                        _ -> commands.add(new NotifyEntity(new VmInput.GuestHealthReported(s.runRight(), killReason))));
+                killReason.ifPresent(_ ->
+                        commands.add(
+                                new NotifyEntity(
+                                        new VmInput.GuestHealthReported(
+                                                s.runRight(), killReason))));
                 commands.add(new NotifyEntity(report));
-                yield new Transition<>(state.withPhase(new Terminated(s.runRight(), report)), commands);
+                yield new Transition<>(
+                        state.withPhase(new Terminated(s.runRight(), report)), commands);
             }
             case CleaningUp s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
-                    Transition.of(state.withPhase(new Terminated(s.runRight(), s.report())), new NotifyEntity(s.report()));
+                    Transition.of(
+                            state.withPhase(new Terminated(s.runRight(), s.report())),
+                            new NotifyEntity(s.report()));
             // The completed stop does not cover a replica that was started after it.
-            case Starting s when !s.runRight().epoch().isAfter(runRight.epoch()) -> Transition.of(state);
-            case Running s when !s.runRight().epoch().isAfter(runRight.epoch()) -> Transition.of(state);
+            case Starting s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
+                    Transition.of(state);
+            case Running s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
+                    Transition.of(state);
             // The stop was for an epoch older than the current one.
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _
                     when !runRight.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(
                             state,
-                            new NotifyEntity(new ReplicaGone(runRight, Cause.STOPPED, "stopped on request")));
-            case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ -> Transition.of(state);
+                            new NotifyEntity(
+                                    new ReplicaGone(
+                                            runRight, Cause.STOPPED, "stopped on request")));
+            case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
+                    Transition.of(state);
         };
     }
 
@@ -385,7 +476,8 @@ public final class ReplicaStateMachine {
                     Transition.of(state.withPhase(new Stopping(runRight, s.kill(), false)));
             case CleaningUp s when s.runRight().equals(runRight) ->
                     Transition.of(state.withPhase(new CleaningUp(runRight, s.report(), false)));
-            case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ -> Transition.of(state);
+            case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
+                    Transition.of(state);
         };
     }
 
@@ -393,11 +485,15 @@ public final class ReplicaStateMachine {
 
     /**
      * Replies to the entity's poll.
+     *
      * @param lockstepPeer present if the journal records that the replica is in lockstep with this
-     * peer
+     *     peer
      */
     private static Transition<ReplicaState, ReplicaCommand> onStatusQuery(
-            ReplicaState state, ReplicaContext context, RunRight runRight, Optional<RunRight> lockstepPeer) {
+            ReplicaState state,
+            ReplicaContext context,
+            RunRight runRight,
+            Optional<RunRight> lockstepPeer) {
         return switch (state.phase()) {
             case Running s when s.runRight().equals(runRight) && context.isRunning() ->
                     reportRunningStatus(state, s, context, lockstepPeer);
@@ -410,9 +506,11 @@ public final class ReplicaStateMachine {
                     s.inProgress() ? Transition.of(state) : retryStop(state, s);
             case CleaningUp s when !runRight.epoch().isAfter(s.runRight().epoch()) ->
                     retryCleanup(state, s);
-            case Terminated s when s.runRight().equals(runRight) -> Transition.of(state, new NotifyEntity(s.report()));
+            case Terminated s when s.runRight().equals(runRight) ->
+                    Transition.of(state, new NotifyEntity(s.report()));
             // The newer epoch's start may still be stopping the older replica.
-            case Starting s when s.runRight().epoch().isAfter(runRight.epoch()) -> Transition.of(state);
+            case Starting s when s.runRight().epoch().isAfter(runRight.epoch()) ->
+                    Transition.of(state);
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
                     advanceEpochFloor(
                             state,
@@ -420,21 +518,29 @@ public final class ReplicaStateMachine {
                             state,
                             new NotifyEntity(
                                     new ReplicaGone(
-                                            runRight, Cause.DIED, "process not found on the server")));
+                                            runRight,
+                                            Cause.DIED,
+                                            "process not found on the server")));
         };
     }
 
     private static Transition<ReplicaState, ReplicaCommand> reportRunningStatus(
-            ReplicaState state, Running running, ReplicaContext context, Optional<RunRight> lockstepPeer) {
+            ReplicaState state,
+            Running running,
+            ReplicaContext context,
+            Optional<RunRight> lockstepPeer) {
         var commands = new ArrayList<ReplicaCommand>();
-        lockstepPeer.filter(peer -> ReplicaPairing.peerOf(running.role()).equals(Optional.of(peer)))
+        lockstepPeer
+                .filter(peer -> ReplicaPairing.peerOf(running.role()).equals(Optional.of(peer)))
                 .ifPresent(peer ->
                         commands.add(new ReplicaCommand.RecordLockstep(running.runRight(), peer)));
         running.problem().ifPresent(report -> commands.add(new NotifyEntity(report)));
         context.problem()
                 .ifPresent(_ ->
                         commands.add(
-                                new NotifyEntity(new VmInput.GuestHealthReported(running.runRight(), context.problem()))));
+                                new NotifyEntity(
+                                        new VmInput.GuestHealthReported(
+                                                running.runRight(), context.problem()))));
         return new Transition<>(state, commands);
     }
 
@@ -443,18 +549,24 @@ public final class ReplicaStateMachine {
         var runRight = discovered.runRight();
         return switch (state.phase()) {
             case Absent _ -> reattach(state, discovered);
-            case Terminated s when runRight.epoch().isAfter(s.runRight().epoch()) -> reattach(state, discovered);
-            case Running s when discovered.running() && runRight.epoch().isAfter(s.runRight().epoch()) -> {
+            case Terminated s when runRight.epoch().isAfter(s.runRight().epoch()) ->
+                    reattach(state, discovered);
+            case Running s
+                    when discovered.running() && runRight.epoch().isAfter(s.runRight().epoch()) -> {
                 var transition = reattach(state, discovered);
                 var commands = new ArrayList<>(transition.commands());
                 commands.add(new Terminate(s.runRight(), true));
                 yield new Transition<>(transition.state(), commands);
             }
-            case Running s when discovered.running() && s.runRight().epoch().isAfter(runRight.epoch()) ->
+            case Running s
+                    when discovered.running() && s.runRight().epoch().isAfter(runRight.epoch()) ->
                     Transition.of(state, new Terminate(runRight, true));
             case Terminated _ when discovered.running() ->
-                    Transition.of(state.withPhase(new Stopping(runRight, true, true)), new Terminate(runRight, true));
-            case Running _, Terminated _, Starting _, Stopping _, CleaningUp _ -> Transition.of(state);
+                    Transition.of(
+                            state.withPhase(new Stopping(runRight, true, true)),
+                            new Terminate(runRight, true));
+            case Running _, Terminated _, Starting _, Stopping _, CleaningUp _ ->
+                    Transition.of(state);
         };
     }
 
@@ -464,7 +576,11 @@ public final class ReplicaStateMachine {
         return discovered.running()
                 ? Transition.of(
                         state.withPhase(
-                                new Running(runRight, discovered.detail(), Optional.empty(), discovered.role())),
+                                new Running(
+                                        runRight,
+                                        discovered.detail(),
+                                        Optional.empty(),
+                                        discovered.role())),
                         new NotifyEntity(new VmInput.ReplicaSeen(runRight)))
                 : onExited(state, runRight, Cause.DIED, discovered.detail());
     }
@@ -472,6 +588,10 @@ public final class ReplicaStateMachine {
     private static Transition<ReplicaState, ReplicaCommand> onExited(
             ReplicaState state, RunRight runRight, Cause cause, String detail) {
         var report = new ReplicaGone(runRight, cause, detail);
-        return advanceEpochFloor(state, runRight, state.withPhase(new Terminated(runRight, report)), new NotifyEntity(report));
+        return advanceEpochFloor(
+                state,
+                runRight,
+                state.withPhase(new Terminated(runRight, report)),
+                new NotifyEntity(report));
     }
 }

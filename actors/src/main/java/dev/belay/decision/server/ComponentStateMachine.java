@@ -14,9 +14,11 @@ import java.util.Optional;
  * <p>Failures are reported quickly and recoveries slowly. An unhealthy component recovers after it
  * has been healthy or absent for {@value #RECOVERY_POLLS} consecutive polls. That number doubles
  * with each relapse. Readings of unknown health are ignored while a component is unhealthy.
+ *
  * @param maxRecoveryPolls caps the number of polls that a recovery requires
  */
-public record ComponentStateMachine(List<TrackedComponent> trackedComponents, long maxRecoveryPolls) {
+public record ComponentStateMachine(
+        List<TrackedComponent> trackedComponents, long maxRecoveryPolls) {
     static final ComponentStateMachine INITIAL = withMaxRecoveryPolls(Long.MAX_VALUE);
 
     static final int RECOVERY_POLLS = 30;
@@ -39,6 +41,7 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
 
     /**
      * The reported state of one component, and the counters that decide when it changes.
+     *
      * @param worsePolls consecutive polls that were worse than the reported health
      * @param goodPolls consecutive polls that were healthy or better than the reported health
      */
@@ -66,12 +69,15 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
             // warning may have appeared or cleared. For other components, only the numbers in the
             // reason text change.
             var next = reading.kind() == Kind.DISK ? reading : reported;
-            return reported.health() == Health.HEALTHY ? afterHealthyPoll(next) : new TrackedComponent(reported, 0, 0, recentFailures);
+            return reported.health() == Health.HEALTHY
+                    ? afterHealthyPoll(next)
+                    : new TrackedComponent(reported, 0, 0, recentFailures);
         }
 
         private TrackedComponent report(Component reading) {
             boolean becameUnhealthy = reading.isUnhealthy() && !reported.isUnhealthy();
-            return new TrackedComponent(reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures);
+            return new TrackedComponent(
+                    reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures);
         }
 
         /** Resets the failure count once the component has been healthy for long enough. */
@@ -115,25 +121,32 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
                             .orElseGet(() -> TrackedComponent.initial(component)));
         }
         trackedComponents.stream()
-                .filter(tracked -> components.stream().noneMatch(tracked.reported()::isSameComponent))
+                .filter(tracked ->
+                        components.stream().noneMatch(tracked.reported()::isSameComponent))
                 .flatMap(tracked -> tracked.afterAbsence(maxRecoveryPolls).stream())
                 .forEach(next::add);
         return new ComponentStateMachine(next, maxRecoveryPolls);
     }
 
     private Optional<TrackedComponent> find(Component component) {
-        return trackedComponents.stream().filter(tracked -> tracked.reported().isSameComponent(component)).findFirst();
+        return trackedComponents.stream()
+                .filter(tracked -> tracked.reported().isSameComponent(component))
+                .findFirst();
     }
 
     /**
      * Applies a poll that timed out. If a disk's sensor keeps timing out, the disk itself counts as
      * hung.
+     *
      * @param missedPolls the number of consecutive polls that timed out
      */
     public ComponentStateMachine onSensorTimeout(int missedPolls) {
         return new ComponentStateMachine(
                 trackedComponents.stream()
-                        .map(tracked -> tracked.afterReading(timeoutReading(tracked.reported(), missedPolls), maxRecoveryPolls))
+                        .map(tracked ->
+                                tracked.afterReading(
+                                        timeoutReading(tracked.reported(), missedPolls),
+                                        maxRecoveryPolls))
                         .toList(),
                 maxRecoveryPolls);
     }

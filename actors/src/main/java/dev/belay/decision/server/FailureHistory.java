@@ -7,9 +7,10 @@ import java.util.List;
 /**
  * Tracks a server's recent failures, so that it can be quarantined if it fails repeatedly. This
  * record has no clock: external timers expire old failures and lift the quarantine.
+ *
  * @param count the total number of failures
  * @param recent the sequence numbers (starting at 1) of the failures within {@link #WINDOW}, oldest
- * first. At most {@link #QUARANTINE_THRESHOLD} are kept
+ *     first. At most {@link #QUARANTINE_THRESHOLD} are kept
  * @param quarantined whether the server is avoided for new VMs
  */
 public record FailureHistory(long count, List<Long> recent, boolean quarantined) {
@@ -27,12 +28,16 @@ public record FailureHistory(long count, List<Long> recent, boolean quarantined)
         var updated = new ArrayList<>(recent);
         updated.add(failureNumber);
         return new FailureHistory(
-                failureNumber, updated.subList(Math.max(0, updated.size() - QUARANTINE_THRESHOLD), updated.size()), quarantined);
+                failureNumber,
+                updated.subList(Math.max(0, updated.size() - QUARANTINE_THRESHOLD), updated.size()),
+                quarantined);
     }
 
     FailureHistory withoutFailure(long failureNumber) {
         return new FailureHistory(
-                count, recent.stream().filter(failure -> failure != failureNumber).toList(), quarantined);
+                count,
+                recent.stream().filter(failure -> failure != failureNumber).toList(),
+                quarantined);
     }
 
     FailureHistory withQuarantine() {

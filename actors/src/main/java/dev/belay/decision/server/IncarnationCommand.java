@@ -9,8 +9,9 @@ import dev.belay.model.Incarnation;
 public sealed interface IncarnationCommand {
     /**
      * Stores the incarnation on disk before any later command runs.
+     *
      * @param cleanedUp whether all processes of the incarnation have been killed, and none will
-     * start again
+     *     start again
      */
     record Persist(Incarnation incarnation, boolean cleanedUp) implements IncarnationCommand {}
 
@@ -31,8 +32,9 @@ public sealed interface IncarnationCommand {
     /**
      * Kills and discards all replicas (VM processes). The reply is {@link
      * IncarnationInput.CleanupCompleted} or {@link IncarnationInput.CleanupFailed}.
+     *
      * @param isNewToCluster true if the journal has no record of this server. Any VM disks on the
-     * server then belong to an earlier cluster, and must be set aside before admission.
+     *     server then belong to an earlier cluster, and must be set aside before admission.
      */
     record KillAllReplicas(Incarnation upTo, boolean isNewToCluster) implements IncarnationCommand {
         public KillAllReplicas(Incarnation upTo) {

@@ -20,9 +20,10 @@ public sealed interface IncarnationInput {
     /**
      * A command from the server's entity to terminate all processes of incarnations up to and
      * including {@code upTo}.
+     *
      * @param fenced whether that incarnation was fenced. If not, a node that is still running as
-     * that incarnation may ignore the command, because the entity has not received its join request
-     * yet
+     *     that incarnation may ignore the command, because the entity has not received its join
+     *     request yet
      */
     record CleanUp(Incarnation upTo, boolean fenced) implements IncarnationInput {}
 

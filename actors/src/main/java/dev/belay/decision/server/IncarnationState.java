@@ -12,17 +12,19 @@ public sealed interface IncarnationState {
 
     /**
      * The node is discovering which VMs its previous process left running.
+     *
      * @param rebooted whether the server has rebooted since it received its last incarnation. If
-     * so, that incarnation has ended, and a late admission does not revive it.
+     *     so, that incarnation has ended, and a late admission does not revive it.
      */
     record Reattaching(Incarnation lastIncarnation, boolean cleanedUp, boolean rebooted)
             implements IncarnationState {}
 
     /**
      * The server is requesting admission.
+     *
      * @param cleanedUp whether all processes of the last incarnation and of older ones have been
-     * killed. The join request reports this to the cluster, so that incarnation must never be used
-     * again.
+     *     killed. The join request reports this to the cluster, so that incarnation must never be
+     *     used again.
      */
     record Joining(Incarnation lastIncarnation, boolean cleanedUp) implements IncarnationState {}
 
@@ -35,7 +37,8 @@ public sealed interface IncarnationState {
     record Leaving(Incarnation lastIncarnation) implements IncarnationState {}
 
     /** The server is killing its remaining VM processes before it shuts down. */
-    record FinalCleanup(Incarnation lastIncarnation, boolean inProgress) implements IncarnationState {}
+    record FinalCleanup(Incarnation lastIncarnation, boolean inProgress)
+            implements IncarnationState {}
 
     /**
      * The server has announced its shutdown to the cluster, and does not rejoin until it reboots.
@@ -44,6 +47,7 @@ public sealed interface IncarnationState {
 
     /**
      * The server is killing all its VM processes.
+     *
      * @param inProgress false if the attempt failed and will be retried
      */
     record CleaningUp(Incarnation lastIncarnation, Incarnation upTo, boolean inProgress)

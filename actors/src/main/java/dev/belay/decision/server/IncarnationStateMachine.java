@@ -2,19 +2,20 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.server.IncarnationCommand.Reattach;
-import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.HoldLease;
 import dev.belay.decision.server.IncarnationCommand.Join;
+import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.Persist;
-import dev.belay.decision.server.IncarnationState.Reattaching;
-import dev.belay.decision.server.IncarnationState.Joining;
+import dev.belay.decision.server.IncarnationCommand.Reattach;
 import dev.belay.decision.server.IncarnationState.CleaningUp;
+import dev.belay.decision.server.IncarnationState.Joining;
+import dev.belay.decision.server.IncarnationState.Reattaching;
 import dev.belay.decision.server.IncarnationState.Serving;
 import dev.belay.model.Incarnation;
 
 /**
- * The pure state machine that acquires and holds this server's incarnation. An incarnation is a generation number, which increases after a reboot or fencing.
+ * The pure state machine that acquires and holds this server's incarnation. An incarnation is a
+ * generation number, which increases after a reboot or fencing.
  *
  * <pre>
  *  Reattaching --Reattached--> Joining --Admitted--> Serving
@@ -26,7 +27,11 @@ import dev.belay.model.Incarnation;
  *  Serving --Leave--> Leaving --GuestsShutDown--> FinalCleanup --CleanupCompleted--> Left
  * </pre>
  *
- * <p>An incarnation is cleaned up when all its replicas (VM processes) have been killed. It is then never reused, even across node restarts, because the cleanup is persisted before it is reported. An incarnation from an earlier boot is not reused either. Otherwise the node would act as admitted while the cluster waits for its next incarnation. Start commands are accepted only for the current incarnation (safety.md 1, 11).
+ * <p>An incarnation is cleaned up when all its replicas (VM processes) have been killed. It is then
+ * never reused, even across node restarts, because the cleanup is persisted before it is reported.
+ * An incarnation from an earlier boot is not reused either. Otherwise the node would act as
+ * admitted while the cluster waits for its next incarnation. Start commands are accepted only for
+ * the current incarnation (safety.md 1, 11).
  */
 public final class IncarnationStateMachine {
     private IncarnationStateMachine() {}
@@ -55,11 +60,17 @@ public final class IncarnationStateMachine {
     public static boolean acceptsCommand(IncarnationState state, VmAction.ReplicaCommand command) {
         boolean isStop = command instanceof VmAction.StopReplica;
         return switch (state) {
-            case Serving(var lastIncarnation) -> isStop || command.runRight().incarnation().equals(lastIncarnation);
+            case Serving(var lastIncarnation) ->
+                    isStop || command.runRight().incarnation().equals(lastIncarnation);
             case Joining(var lastIncarnation, var cleanedUp) ->
-                    isStop || (!cleanedUp && command.runRight().incarnation().equals(lastIncarnation));
+                    isStop
+                            || (!cleanedUp
+                                    && command.runRight().incarnation().equals(lastIncarnation));
             case IncarnationState.Leaving _ -> isStop;
-            case Reattaching _, CleaningUp _, IncarnationState.FinalCleanup _, IncarnationState.Left _ ->
+            case Reattaching _,
+                    CleaningUp _,
+                    IncarnationState.FinalCleanup _,
+                    IncarnationState.Left _ ->
                     false;
         };
     }
@@ -71,25 +82,32 @@ public final class IncarnationStateMachine {
                     Transition.of(
                             new IncarnationState.Leaving(lastIncarnation),
                             new IncarnationCommand.ShutDownGuests());
-            case Joining(var lastIncarnation, var cleanedUp) when cleanedUp -> signOff(lastIncarnation);
+            case Joining(var lastIncarnation, var cleanedUp) when cleanedUp ->
+                    signOff(lastIncarnation);
             case Reattaching(var lastIncarnation, _, _) -> startFinalCleanup(lastIncarnation);
             case Joining(var lastIncarnation, _) -> startFinalCleanup(lastIncarnation);
             case CleaningUp(_, var upTo, var inProgress) ->
                     Transition.of(new IncarnationState.FinalCleanup(upTo, inProgress));
-            case IncarnationState.Leaving _, IncarnationState.FinalCleanup _, IncarnationState.Left _ ->
+            case IncarnationState.Leaving _,
+                    IncarnationState.FinalCleanup _,
+                    IncarnationState.Left _ ->
                     Transition.of(state);
         };
     }
 
-    private static Transition<IncarnationState, IncarnationCommand> startFinalCleanup(Incarnation lastIncarnation) {
+    private static Transition<IncarnationState, IncarnationCommand> startFinalCleanup(
+            Incarnation lastIncarnation) {
         return Transition.of(
                 new IncarnationState.FinalCleanup(lastIncarnation, true),
                 new HoldLease(Incarnation.NONE),
                 new KillAllReplicas(lastIncarnation));
     }
 
-    private static Transition<IncarnationState, IncarnationCommand> signOff(Incarnation lastIncarnation) {
-        return Transition.of(new IncarnationState.Left(lastIncarnation), new IncarnationCommand.SignOff(lastIncarnation));
+    private static Transition<IncarnationState, IncarnationCommand> signOff(
+            Incarnation lastIncarnation) {
+        return Transition.of(
+                new IncarnationState.Left(lastIncarnation),
+                new IncarnationCommand.SignOff(lastIncarnation));
     }
 
     /** The server keeps its lease while its guests shut down, which can take a while. */
@@ -100,7 +118,8 @@ public final class IncarnationStateMachine {
             case IncarnationInput.CleanUp(var upTo, var fenced)
                     when fenced && !state.lastIncarnation().isAfter(upTo) ->
                     startFinalCleanup(upTo);
-            case IncarnationInput.LeaseRefused(var incarnation) when incarnation.equals(state.lastIncarnation()) ->
+            case IncarnationInput.LeaseRefused(var incarnation)
+                    when incarnation.equals(state.lastIncarnation()) ->
                     startFinalCleanup(state.lastIncarnation());
             default -> Transition.of(state);
         };
@@ -111,15 +130,21 @@ public final class IncarnationStateMachine {
         return switch (input) {
             // Do not persist the cleanup if the server was never admitted. Its disks may belong to
             // another cluster, and the next start must still check that.
-            case IncarnationInput.CleanupCompleted() when state.lastIncarnation().equals(Incarnation.NONE) ->
+            case IncarnationInput.CleanupCompleted()
+                    when state.lastIncarnation().equals(Incarnation.NONE) ->
                     signOff(state.lastIncarnation());
             case IncarnationInput.CleanupCompleted() -> {
                 var signedOff = signOff(state.lastIncarnation());
-                yield Transition.of(signedOff.state(), new Persist(state.lastIncarnation(), true), signedOff.commands().getFirst());
+                yield Transition.of(
+                        signedOff.state(),
+                        new Persist(state.lastIncarnation(), true),
+                        signedOff.commands().getFirst());
             }
             case IncarnationInput.CleanupFailed() ->
-                    Transition.of(new IncarnationState.FinalCleanup(state.lastIncarnation(), false));
-            case IncarnationInput.Tick() when !state.inProgress() -> startFinalCleanup(state.lastIncarnation());
+                    Transition.of(
+                            new IncarnationState.FinalCleanup(state.lastIncarnation(), false));
+            case IncarnationInput.Tick() when !state.inProgress() ->
+                    startFinalCleanup(state.lastIncarnation());
             default -> Transition.of(state);
         };
     }
@@ -127,7 +152,9 @@ public final class IncarnationStateMachine {
     /** Resends the sign-off until the process exits, because messages can be lost. */
     private static Transition<IncarnationState, IncarnationCommand> whenLeft(
             IncarnationState.Left state, IncarnationInput input) {
-        return input instanceof IncarnationInput.Tick ? signOff(state.lastIncarnation()) : Transition.of(state);
+        return input instanceof IncarnationInput.Tick
+                ? signOff(state.lastIncarnation())
+                : Transition.of(state);
     }
 
     /**
@@ -137,7 +164,8 @@ public final class IncarnationStateMachine {
     private static Transition<IncarnationState, IncarnationCommand> whenReattaching(
             Reattaching state, IncarnationInput input) {
         return switch (input) {
-            case IncarnationInput.Reattached() when state.lastIncarnation().equals(Incarnation.NONE) ->
+            case IncarnationInput.Reattached()
+                    when state.lastIncarnation().equals(Incarnation.NONE) ->
                     requestAdmission(state.lastIncarnation(), false);
             case IncarnationInput.Reattached() ->
                     state.rebooted() && !state.cleanedUp()
@@ -158,7 +186,8 @@ public final class IncarnationStateMachine {
     private static Transition<IncarnationState, IncarnationCommand> whenJoining(
             Joining state, IncarnationInput input) {
         return switch (input) {
-            case IncarnationInput.Tick() -> requestAdmission(state.lastIncarnation(), state.cleanedUp());
+            case IncarnationInput.Tick() ->
+                    requestAdmission(state.lastIncarnation(), state.cleanedUp());
             // A late admission must not revive an incarnation that was reported as cleaned up.
             case IncarnationInput.Admitted(var incarnation)
                     when state.lastIncarnation().isAfter(incarnation)
@@ -176,11 +205,15 @@ public final class IncarnationStateMachine {
             case IncarnationInput.CleanUp(var upTo, _)
                     when state.lastIncarnation().isAfter(upTo) && !upTo.equals(Incarnation.NONE) ->
                     Transition.of(state);
-            case IncarnationInput.CleanUp(var upTo, _) when state.cleanedUp() && state.lastIncarnation().equals(upTo) ->
+            case IncarnationInput.CleanUp(var upTo, _)
+                    when state.cleanedUp() && state.lastIncarnation().equals(upTo) ->
                     Transition.of(state);
-            case IncarnationInput.CleanUp(var upTo, _) -> startCleanup(state.lastIncarnation(), upTo);
+            case IncarnationInput.CleanUp(var upTo, _) ->
+                    startCleanup(state.lastIncarnation(), upTo);
             case IncarnationInput.LeaseRefused(var incarnation) ->
-                    incarnation.equals(state.lastIncarnation()) ? requestAdmission(state.lastIncarnation(), state.cleanedUp()) : Transition.of(state);
+                    incarnation.equals(state.lastIncarnation())
+                            ? requestAdmission(state.lastIncarnation(), state.cleanedUp())
+                            : Transition.of(state);
             case IncarnationInput.Reattached _,
                     IncarnationInput.CleanupCompleted _,
                     IncarnationInput.Leave _,
@@ -193,18 +226,25 @@ public final class IncarnationStateMachine {
     private static Transition<IncarnationState, IncarnationCommand> whenServing(
             Serving state, IncarnationInput input) {
         return switch (input) {
-            case IncarnationInput.Tick() -> Transition.of(state, new Join(state.lastIncarnation(), false));
-            case IncarnationInput.Admitted(var incarnation) when incarnation.equals(state.lastIncarnation()) ->
+            case IncarnationInput.Tick() ->
+                    Transition.of(state, new Join(state.lastIncarnation(), false));
+            case IncarnationInput.Admitted(var incarnation)
+                    when incarnation.equals(state.lastIncarnation()) ->
                     Transition.of(state, new HoldLease(incarnation));
-            case IncarnationInput.Admitted(var incarnation) when incarnation.isAfter(state.lastIncarnation()) ->
+            case IncarnationInput.Admitted(var incarnation)
+                    when incarnation.isAfter(state.lastIncarnation()) ->
                     startCleanup(state.lastIncarnation(), incarnation);
             case IncarnationInput.Admitted _ -> Transition.of(state);
             case IncarnationInput.CleanUp(var upTo, var fenced)
-                    when state.lastIncarnation().isAfter(upTo) || (state.lastIncarnation().equals(upTo) && !fenced) ->
+                    when state.lastIncarnation().isAfter(upTo)
+                            || (state.lastIncarnation().equals(upTo) && !fenced) ->
                     Transition.of(state);
-            case IncarnationInput.CleanUp(var upTo, _) -> startCleanup(state.lastIncarnation(), upTo);
+            case IncarnationInput.CleanUp(var upTo, _) ->
+                    startCleanup(state.lastIncarnation(), upTo);
             case IncarnationInput.LeaseRefused(var incarnation) ->
-                    incarnation.equals(state.lastIncarnation()) ? requestAdmission(state.lastIncarnation(), false) : Transition.of(state);
+                    incarnation.equals(state.lastIncarnation())
+                            ? requestAdmission(state.lastIncarnation(), false)
+                            : Transition.of(state);
             case IncarnationInput.Reattached _,
                     IncarnationInput.CleanupCompleted _,
                     IncarnationInput.Leave _,
@@ -223,8 +263,10 @@ public final class IncarnationStateMachine {
                             new Joining(state.upTo(), true),
                             new Persist(state.upTo(), true),
                             new Join(state.upTo(), true));
-            case IncarnationInput.CleanupFailed() -> Transition.of(new CleaningUp(state.lastIncarnation(), state.upTo(), false));
-            case IncarnationInput.Tick() when !state.inProgress() -> startCleanup(state.lastIncarnation(), state.upTo());
+            case IncarnationInput.CleanupFailed() ->
+                    Transition.of(new CleaningUp(state.lastIncarnation(), state.upTo(), false));
+            case IncarnationInput.Tick() when !state.inProgress() ->
+                    startCleanup(state.lastIncarnation(), state.upTo());
             case IncarnationInput.Tick _,
                     IncarnationInput.Reattached _,
                     IncarnationInput.Leave _,
@@ -236,8 +278,10 @@ public final class IncarnationStateMachine {
         };
     }
 
-    private static Transition<IncarnationState, IncarnationCommand> requestAdmission(Incarnation lastIncarnation, boolean cleanedUp) {
-        return Transition.of(new Joining(lastIncarnation, cleanedUp), new Join(lastIncarnation, cleanedUp));
+    private static Transition<IncarnationState, IncarnationCommand> requestAdmission(
+            Incarnation lastIncarnation, boolean cleanedUp) {
+        return Transition.of(
+                new Joining(lastIncarnation, cleanedUp), new Join(lastIncarnation, cleanedUp));
     }
 
     private static Transition<IncarnationState, IncarnationCommand> startCleanup(

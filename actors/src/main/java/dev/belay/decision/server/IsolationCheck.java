@@ -18,6 +18,7 @@ public final class IsolationCheck {
      */
     public static boolean isIsolated(boolean hasQuorum, Collection<ServerLiveness> servers) {
         return !hasQuorum
-                && servers.stream().allMatch(server -> server.nodeProbes().result() == ConnectResult.SILENT);
+                && servers.stream()
+                        .allMatch(server -> server.nodeProbes().result() == ConnectResult.SILENT);
     }
 }

@@ -21,20 +21,23 @@ public sealed interface ServerAction {
     /**
      * Makes the server kill all processes of incarnations up to and including {@code upTo}, and
      * then rejoin with the next incarnation.
+     *
      * @param fenced whether that incarnation was fenced. If not, a node that is still running as
-     * that incarnation may ignore the request, because the entity has not received its join request
-     * yet
+     *     that incarnation may ignore the request, because the entity has not received its join
+     *     request yet
      */
-    record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced) implements ServerAction {}
+    record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced)
+            implements ServerAction {}
 
     /**
      * Waits until every lease of this incarnation must have expired, and then sends {@link
      * ServerInput.LeaseExpired}. The wait starts when the action runs.
+     *
      * @param suspicionId distinguishes the occasions on which the server was suspected of having
-     * failed, so that an outdated wait can be discarded. It is {@link #FENCED} if the incarnation
-     * is already fenced
+     *     failed, so that an outdated wait can be discarded. It is {@link #FENCED} if the
+     *     incarnation is already fenced
      * @param duration empty if the journal has no lease settings for the server. The waiting node
-     * then assumes the longest known lease
+     *     then assumes the longest known lease
      */
     record AwaitLeaseExpiry(Incarnation incarnation, long suspicionId, Optional<Duration> duration)
             implements ServerAction {

@@ -6,13 +6,13 @@ import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspensionEnded;
+import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
 import dev.belay.decision.server.ServerEvent.MemoryChanged;
 import dev.belay.decision.server.ServerEvent.QemuReported;
 import dev.belay.decision.server.ServerEvent.ServerAdmitted;
 import dev.belay.decision.server.ServerEvent.ServerFenced;
-import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
-import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -38,7 +38,8 @@ final class ServerAdmission {
      * Readmits a server with its current incarnation. Its lease settings are stored before it is
      * notified of the admission, and it requests no lease until then.
      */
-    static Decision<ServerEvent, ServerAction> readmit(Live state, Instant at, ServerInput.Join join) {
+    static Decision<ServerEvent, ServerAction> readmit(
+            Live state, Instant at, ServerInput.Join join) {
         var events = changeEvents(state, at, join);
         ServerState updated = state;
         for (var event : events) {
@@ -86,7 +87,9 @@ final class ServerAdmission {
                     List.of(),
                     List.of(
                             new ServerAction.RequestCleanup(
-                                    previous.name(), previous.incarnation(), fenced || refersToPrevious)));
+                                    previous.name(),
+                                    previous.incarnation(),
+                                    fenced || refersToPrevious)));
         }
         var proof =
                 rebooted
@@ -97,10 +100,12 @@ final class ServerAdmission {
                                 at);
         var precedingEvents = new ArrayList<ServerEvent>();
         if (!fenced) {
-            precedingEvents.add(new ServerFenced(at, previous.name(), previous.incarnation(), List.of()));
+            precedingEvents.add(
+                    new ServerFenced(at, previous.name(), previous.incarnation(), List.of()));
         }
         precedingEvents.add(new FencingProved(at, previous.incarnation(), proof));
-        var admission = admit(at, previous.name(), previous.incarnation().next(), join, precedingEvents);
+        var admission =
+                admit(at, previous.name(), previous.incarnation().next(), join, precedingEvents);
         var actions = new ArrayList<>(admission.actions());
         if (fenced) {
             actions.add(new ServerAction.CancelFenceAgent(previous.name()));

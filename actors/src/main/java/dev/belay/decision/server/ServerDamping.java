@@ -13,8 +13,8 @@ import dev.belay.decision.server.ServerEvent.MaintenanceBegan;
 import dev.belay.decision.server.ServerEvent.MaintenanceEnded;
 import dev.belay.decision.server.ServerEvent.QuarantineBegan;
 import dev.belay.decision.server.ServerEvent.QuarantineEnded;
-import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.model.Incarnation;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -39,7 +39,10 @@ final class ServerDamping {
 
     /** Records a failure, and quarantines the server if that reaches the threshold. */
     static void recordFailure(
-            FailureHistory failures, Instant at, List<ServerEvent> events, List<ServerAction> actions) {
+            FailureHistory failures,
+            Instant at,
+            List<ServerEvent> events,
+            List<ServerAction> actions) {
         long failureNumber = failures.count() + 1;
         events.add(new FailureCounted(at, failureNumber));
         var updated = failures.withFailure(failureNumber);
@@ -56,7 +59,8 @@ final class ServerDamping {
     /**
      * Failures do not expire during quarantine, which only the cool-down or an operator can end.
      */
-    static Decision<ServerEvent, ServerAction> onFailureExpired(Registered state, Instant at, long failureNumber) {
+    static Decision<ServerEvent, ServerAction> onFailureExpired(
+            Registered state, Instant at, long failureNumber) {
         return state.failures().quarantined() || !state.failures().recent().contains(failureNumber)
                 ? new Ignored<>("this failure no longer counts")
                 : new Accepted<>(List.of(new FailureForgotten(at, failureNumber)), List.of());
@@ -135,7 +139,9 @@ final class ServerDamping {
 
     static FencingProof operatorProof(Instant at) {
         return new FencingProof(
-                FencingProof.Kind.PERSON, "an operator confirmed that the server is powered off", at);
+                FencingProof.Kind.PERSON,
+                "an operator confirmed that the server is powered off",
+                at);
     }
 
     private static Decision<ServerEvent, ServerAction> endQuarantine(Instant at, String reason) {

@@ -1,6 +1,5 @@
 package dev.belay.decision.server;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
@@ -14,6 +13,7 @@ import dev.belay.model.JournalGuard;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -28,15 +28,18 @@ public sealed interface ServerEvent extends JournalEvent {
     }
 
     /** The server now requests longer leases than previously recorded. */
-    @WireName("TermsTold") record LeaseTermsReported(Instant at, LeaseTerms terms) implements ServerEvent {}
+    @WireName("TermsTold")
+    record LeaseTermsReported(Instant at, LeaseTerms terms) implements ServerEvent {}
 
     record MemoryChanged(Instant at, int memoryMiB) implements ServerEvent {}
 
     /** The server reported its QEMU installation, either after being admitted or after a change. */
-    @WireName("QemuTold") record QemuReported(Instant at, QemuInfo qemu) implements ServerEvent {}
+    @WireName("QemuTold")
+    record QemuReported(Instant at, QemuInfo qemu) implements ServerEvent {}
 
     /**
      * A hardware component was added, was removed or changed its health.
+     *
      * @param components the complete new list
      */
     record ComponentsChanged(Instant at, List<Component> components) implements ServerEvent {
@@ -47,9 +50,13 @@ public sealed interface ServerEvent extends JournalEvent {
 
     /**
      * The server's report of which VMs it cannot start, and why, has changed.
+     *
      * @param missingPrerequisites the complete new report
      */
-    @WireName("LacksChanged") record MissingPrerequisitesChanged(Instant at, @WireName("lacks") Map<VmName, String> missingPrerequisites) implements ServerEvent {
+    @WireName("LacksChanged")
+    record MissingPrerequisitesChanged(
+            Instant at, @WireName("lacks") Map<VmName, String> missingPrerequisites)
+            implements ServerEvent {
         public MissingPrerequisitesChanged {
             missingPrerequisites = Map.copyOf(missingPrerequisites);
         }
@@ -64,9 +71,11 @@ public sealed interface ServerEvent extends JournalEvent {
      * The server stopped responding. The cluster waits for the server's lease (its permission to
      * run VMs) to expire, and grants it no new lease or VM meanwhile. None of its VMs has been
      * reassigned yet.
+     *
      * @param suspicionId distinguishes this event from earlier ones for the same server
      */
-    @WireName("ServerDoubted") record ServerSuspected(
+    @WireName("ServerDoubted")
+    record ServerSuspected(
             Instant at,
             ServerName name,
             Incarnation incarnation,
@@ -84,7 +93,9 @@ public sealed interface ServerEvent extends JournalEvent {
     }
 
     /** The server is no longer suspect and continues normally. */
-    @WireName("DoubtEnded") record SuspicionCleared(Instant at, ServerName name, Incarnation incarnation, @WireName("why") String reason)
+    @WireName("DoubtEnded")
+    record SuspicionCleared(
+            Instant at, ServerName name, Incarnation incarnation, @WireName("why") String reason)
             implements ServerEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -108,10 +119,14 @@ public sealed interface ServerEvent extends JournalEvent {
     record FenceAgentFailed(Instant at, String detail) implements ServerEvent {}
 
     /** The server failed. Its failures are numbered from 1. */
-    @WireName("LossCounted") record FailureCounted(Instant at, @WireName("number") long failureNumber) implements ServerEvent {}
+    @WireName("LossCounted")
+    record FailureCounted(Instant at, @WireName("number") long failureNumber)
+            implements ServerEvent {}
 
     /** A failure has become too old to count toward quarantine. */
-    @WireName("LossForgotten") record FailureForgotten(Instant at, @WireName("number") long failureNumber) implements ServerEvent {}
+    @WireName("LossForgotten")
+    record FailureForgotten(Instant at, @WireName("number") long failureNumber)
+            implements ServerEvent {}
 
     /** The server has failed too often, and is avoided for new VMs. */
     record QuarantineBegan(Instant at, @WireName("losses") int failures) implements ServerEvent {}
@@ -119,10 +134,16 @@ public sealed interface ServerEvent extends JournalEvent {
     record QuarantineEnded(Instant at, @WireName("why") String reason) implements ServerEvent {}
 
     /** The server is unresponsive, but is not fenced because most servers vanished together. */
-    @WireName("FreezeBegan") record FencingSuspended(Instant at, @WireName("vanished") int vanishedServers, @WireName("before") int totalServers) implements ServerEvent {}
+    @WireName("FreezeBegan")
+    record FencingSuspended(
+            Instant at,
+            @WireName("vanished") int vanishedServers,
+            @WireName("before") int totalServers)
+            implements ServerEvent {}
 
     /** The server responds again. */
-    @WireName("FreezeEnded") record FencingSuspensionEnded(Instant at) implements ServerEvent {}
+    @WireName("FreezeEnded")
+    record FencingSuspensionEnded(Instant at) implements ServerEvent {}
 
     /** The server must be evacuated and gets no new VMs. */
     record MaintenanceBegan(Instant at, boolean restartVms) implements ServerEvent {}
@@ -133,7 +154,10 @@ public sealed interface ServerEvent extends JournalEvent {
      * The server responded after it had been confirmed as powered off. The confirmation is void, so
      * the cluster waits for the lease to expire instead.
      */
-    @WireName("ProofVoided") record FencingProofVoided(Instant at, Incarnation incarnation, @WireName("why") String reason) implements ServerEvent {}
+    @WireName("ProofVoided")
+    record FencingProofVoided(Instant at, Incarnation incarnation, @WireName("why") String reason)
+            implements ServerEvent {}
 
-    record FencingProved(Instant at, Incarnation incarnation, FencingProof proof) implements ServerEvent {}
+    record FencingProved(Instant at, Incarnation incarnation, FencingProof proof)
+            implements ServerEvent {}
 }

@@ -3,33 +3,33 @@ package dev.belay.decision.server;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.server.ServerEvent.ComponentsChanged;
-import dev.belay.decision.server.ServerEvent.SuspicionCleared;
+import dev.belay.decision.server.ServerEvent.FailureCounted;
+import dev.belay.decision.server.ServerEvent.FailureForgotten;
 import dev.belay.decision.server.ServerEvent.FenceAgentFailed;
+import dev.belay.decision.server.ServerEvent.FencingProofVoided;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspended;
 import dev.belay.decision.server.ServerEvent.FencingSuspensionEnded;
-import dev.belay.decision.server.ServerEvent.FailureCounted;
-import dev.belay.decision.server.ServerEvent.FailureForgotten;
+import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
 import dev.belay.decision.server.ServerEvent.MaintenanceBegan;
 import dev.belay.decision.server.ServerEvent.MaintenanceEnded;
 import dev.belay.decision.server.ServerEvent.MemoryChanged;
 import dev.belay.decision.server.ServerEvent.MemoryReleased;
 import dev.belay.decision.server.ServerEvent.MemoryReserved;
-import dev.belay.decision.server.ServerEvent.FencingProofVoided;
 import dev.belay.decision.server.ServerEvent.QemuReported;
 import dev.belay.decision.server.ServerEvent.QuarantineBegan;
 import dev.belay.decision.server.ServerEvent.QuarantineEnded;
 import dev.belay.decision.server.ServerEvent.ServerAdmitted;
-import dev.belay.decision.server.ServerEvent.ServerSuspected;
 import dev.belay.decision.server.ServerEvent.ServerFenced;
-import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
-import dev.belay.decision.server.ServerState.Suspect;
+import dev.belay.decision.server.ServerEvent.ServerSuspected;
+import dev.belay.decision.server.ServerEvent.SuspicionCleared;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Fencing;
-import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Live;
 import dev.belay.decision.server.ServerState.Maintenance;
+import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Reservation;
+import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.decision.server.ServerState.Unknown;
 import java.util.HashMap;
 import java.util.List;
@@ -45,8 +45,9 @@ public final class ServerEventApplier {
 
     /**
      * Applies an event. All validation takes place before events are stored.
+     *
      * @throws IllegalStateException if the event does not match the state, which means that the
-     * stored history is corrupt
+     *     stored history is corrupt
      */
     public static ServerState apply(ServerState state, ServerEvent event) {
         return switch (event) {
@@ -54,20 +55,28 @@ public final class ServerEventApplier {
                     new Live(
                             admitted.server(),
                             Map.of(),
-                            state instanceof Registered registered ? registered.failures() : FailureHistory.NONE,
+                            state instanceof Registered registered
+                                    ? registered.failures()
+                                    : FailureHistory.NONE,
                             Optional.empty(),
-                            state instanceof Registered registered ? registered.maintenance() : Optional.empty(),
+                            state instanceof Registered registered
+                                    ? registered.maintenance()
+                                    : Optional.empty(),
                             Optional.empty(),
                             List.of());
             case MemoryChanged(_, var memoryMiB) ->
-                    updateLive(state, event, live -> live.with(live.server().withMemory(memoryMiB)));
+                    updateLive(
+                            state, event, live -> live.with(live.server().withMemory(memoryMiB)));
             case LeaseTermsReported(_, var terms) ->
                     updateLive(state, event, live -> live.with(live.server().with(terms)));
             case QemuReported(_, var qemu) -> updateLive(state, event, live -> live.with(qemu));
             case ComponentsChanged(_, var components) ->
                     updateLive(state, event, live -> live.withComponents(components));
             case ServerEvent.MissingPrerequisitesChanged(_, var missingPrerequisites) ->
-                    updateLive(state, event, live -> live.withMissingPrerequisites(missingPrerequisites));
+                    updateLive(
+                            state,
+                            event,
+                            live -> live.withMissingPrerequisites(missingPrerequisites));
             case MemoryReserved(_, var vm, var epoch, var memoryMiB) ->
                     updateLive(
                             state,
@@ -90,7 +99,9 @@ public final class ServerEventApplier {
                     new Suspect(expectState(Live.class, state, event), number, evidence);
             case SuspicionCleared _ -> expectState(Suspect.class, state, event).live();
             case ServerFenced fenced -> {
-                var live = ServerState.live(state).orElseThrow(() -> corruptHistoryError(state, event));
+                var live =
+                        ServerState.live(state)
+                                .orElseThrow(() -> corruptHistoryError(state, event));
                 yield new Fencing(
                         live.server(),
                         ServerReservations.reservedVms(live),
@@ -107,7 +118,8 @@ public final class ServerEventApplier {
                         // The server is already fenced, but stronger evidence replaces the earlier
                         // proof.
                         case Fenced fenced -> toFenced(fenced, proof);
-                        case Live _, Suspect _, Unknown _ -> throw corruptHistoryError(state, event);
+                        case Live _, Suspect _, Unknown _ ->
+                                throw corruptHistoryError(state, event);
                     };
             case FencingProofVoided(var at, _, var reason) -> {
                 var fenced = expectState(Fenced.class, state, event);
@@ -137,8 +149,12 @@ public final class ServerEventApplier {
             }
             case FencingSuspended(_, var vanishedServers, var totalServers) ->
                     expectState(Live.class, state, event)
-                            .with(Optional.of(new ServerState.FencingSuspension(vanishedServers, totalServers)));
-            case FencingSuspensionEnded _ -> expectState(Live.class, state, event).with(Optional.empty());
+                            .with(
+                                    Optional.of(
+                                            new ServerState.FencingSuspension(
+                                                    vanishedServers, totalServers)));
+            case FencingSuspensionEnded _ ->
+                    expectState(Live.class, state, event).with(Optional.empty());
             case MaintenanceBegan(var at, var restartVms) ->
                     expectState(Registered.class, state, event)
                             .withMaintenance(Optional.of(new Maintenance(at, restartVms)));
@@ -156,7 +172,8 @@ public final class ServerEventApplier {
     }
 
     private static Fenced toFenced(Registered registered, FencingProof proof) {
-        return new Fenced(registered.server(), proof, registered.failures(), registered.maintenance());
+        return new Fenced(
+                registered.server(), proof, registered.failures(), registered.maintenance());
     }
 
     private static <S extends ServerState> S expectState(

@@ -1,6 +1,5 @@
 package dev.belay.decision.server;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.QemuInfo;
@@ -9,6 +8,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,6 +29,7 @@ public sealed interface ServerInput {
 
     /**
      * Evacuates the server and keeps new VMs away from it.
+     *
      * @param restartVms whether to restart VMs elsewhere if they cannot migrate live
      */
     record BeginMaintenance(boolean restartVms) implements MaintenanceRequest {}
@@ -37,18 +38,21 @@ public sealed interface ServerInput {
 
     /**
      * An operator confirms that the server is powered off. The confirmation is trusted as proof.
+     *
      * @param incarnation the incarnation that the operator checked
      * @param responding whether any node can still reach the server, in which case the confirmation
-     * is wrong
+     *     is wrong
      */
-    record ConfirmOff(Incarnation incarnation, @WireName("answers") boolean responding) implements Request {}
+    record ConfirmOff(Incarnation incarnation, @WireName("answers") boolean responding)
+            implements Request {}
 
     /**
      * The server's request to be admitted, which it repeats periodically.
+     *
      * @param lastIncarnation the newest incarnation that the server has recorded, in this boot or
-     * an earlier boot
+     *     an earlier boot
      * @param cleanedUp whether the server has just killed all processes of older incarnations and
-     * closed their disk exports
+     *     closed their disk exports
      * @param terms the lease settings of the current node process
      * @param qemu empty if the server has not probed its QEMU yet
      */
@@ -63,8 +67,9 @@ public sealed interface ServerInput {
 
     /**
      * The server is not responding.
+     *
      * @param vanishedServers how many servers, including this one, vanished at about the same time.
-     * Servers that have only just returned still count
+     *     Servers that have only just returned still count
      * @param totalServers how many servers there were before they vanished
      * @param armed whether automatic failover is enabled
      * @param fencingFutile true if no VM would benefit from fencing, see {@link UnreachablePairs}
@@ -110,10 +115,15 @@ public sealed interface ServerInput {
     /**
      * Every lease of this incarnation has expired. The waiting node measured this on its own clock,
      * with a safety margin.
+     *
      * @param suspicionId copied from {@link ServerAction.AwaitLeaseExpiry}
      * @param latestObservation empty if the server no longer counts as lost
      */
-    record LeaseExpired(Incarnation incarnation, long suspicionId, String detail, Optional<Lost> latestObservation)
+    record LeaseExpired(
+            Incarnation incarnation,
+            long suspicionId,
+            String detail,
+            Optional<Lost> latestObservation)
             implements ServerInput {}
 
     /** The server is shutting down, and no process of this incarnation is running any more. */
@@ -121,6 +131,7 @@ public sealed interface ServerInput {
 
     /**
      * The fence agent exited.
+     *
      * @param poweredOff whether the agent cut the power and then verified that the server is off
      */
     record FenceAgentFinished(Incarnation incarnation, boolean poweredOff, String detail)
@@ -144,7 +155,9 @@ public sealed interface ServerInput {
      * The server's periodic report of the VMs that it would be unable to start, each with its
      * missing prerequisite.
      */
-    record MissingPrerequisitesReported(Incarnation incarnation, @WireName("lacks") Map<VmName, String> missingPrerequisites) implements ServerInput {
+    record MissingPrerequisitesReported(
+            Incarnation incarnation, @WireName("lacks") Map<VmName, String> missingPrerequisites)
+            implements ServerInput {
         public MissingPrerequisitesReported {
             missingPrerequisites = Map.copyOf(missingPrerequisites);
         }

@@ -14,14 +14,15 @@ import java.util.Optional;
  * observations are heartbeats and connection probes. They are evidence, not proof: a firewall that
  * rejects connections looks like a dead process. The verdict allows fencing, but the server's VMs
  * count as stopped only once there is a {@link FencingProof}.
+ *
  * @param everUp whether this node has seen the server as a cluster member
  * @param missingSince when the server's heartbeats stopped or it left the cluster; empty while
- * heartbeats arrive
+ *     heartbeats arrive
  * @param respondingAgainAt when the missing server's node process first answered a probe again. The
- * process is rejoining, but may be in a crash loop
+ *     process is rejoining, but may be in a crash loop
  * @param lastStableAt the last time that the missing server's node process answered a probe after
- * at least {@link #MIN_STABLE_UPTIME}. The process may restart in order to rejoin, so timeouts
- * count from this time
+ *     at least {@link #MIN_STABLE_UPTIME}. The process may restart in order to rejoin, so timeouts
+ *     count from this time
  * @param nodeProbes the latest probes of the node process
  * @param watchdogProbes the latest probes of the watchdog processes that supervise the server's VMs
  * @param lastOutage the most recent outage that has ended
@@ -62,7 +63,9 @@ public record ServerLiveness(
     /** Consecutive probes with the same result. */
     public record ProbeStreak(ConnectResult result, Moment startedAt, int count) {
         ProbeStreak append(ConnectResult next, Moment now) {
-            return next == result ? new ProbeStreak(result, startedAt, count + 1) : new ProbeStreak(next, now, 1);
+            return next == result
+                    ? new ProbeStreak(result, startedAt, count + 1)
+                    : new ProbeStreak(next, now, 1);
         }
 
         /** Returns whether at least two consecutive probes had the expected result. */
@@ -86,9 +89,10 @@ public record ServerLiveness(
 
     /**
      * The timeouts after which a server is declared lost.
+     *
      * @param silent how long probes may time out after the heartbeats have stopped
      * @param refused how long connections may be refused while VMs may still be running. This gives
-     * a supervisor time to restart the node process
+     *     a supervisor time to restart the node process
      * @param absent how long a server may stay out of the cluster without a sign of life
      */
     public record Timeouts(Duration silent, Duration refused, Duration absent) {}
@@ -119,7 +123,14 @@ public record ServerLiveness(
      * over its monitoring.
      */
     public ServerLiveness withEverUp() {
-        return new ServerLiveness(true, missingSince, respondingAgainAt, lastStableAt, nodeProbes, watchdogProbes, lastOutage);
+        return new ServerLiveness(
+                true,
+                missingSince,
+                respondingAgainAt,
+                lastStableAt,
+                nodeProbes,
+                watchdogProbes,
+                lastOutage);
     }
 
     /** Records whether the server is a cluster member whose heartbeats are arriving. */
@@ -143,13 +154,15 @@ public record ServerLiveness(
                         lastOutage);
     }
 
-    public ServerLiveness withProbeResults(ConnectResult nodeResult, ConnectResult watchdogResult, Moment now) {
+    public ServerLiveness withProbeResults(
+            ConnectResult nodeResult, ConnectResult watchdogResult, Moment now) {
         boolean respondsAgain =
                 respondingAgainAt.isEmpty()
                         && nodeResult == ConnectResult.ANSWERED
                         && missingSince.isPresent()
                         && nodeProbes.result() != ConnectResult.ANSWERED
-                        && hasElapsed(now.monotonic(), nodeProbes.startedAt().monotonic(), MIN_OUTAGE);
+                        && hasElapsed(
+                                now.monotonic(), nodeProbes.startedAt().monotonic(), MIN_OUTAGE);
         return new ServerLiveness(
                 everUp,
                 missingSince,
@@ -170,20 +183,26 @@ public record ServerLiveness(
     private boolean isStable(Duration now) {
         return nodeProbes.result() == ConnectResult.ANSWERED
                 && hasElapsed(now, nodeProbes.startedAt().monotonic(), MIN_STABLE_UPTIME)
-                && missingSince.filter(start -> !hasElapsed(now, start.monotonic(), REJOIN_TIMEOUT)).isPresent();
+                && missingSince
+                        .filter(start -> !hasElapsed(now, start.monotonic(), REJOIN_TIMEOUT))
+                        .isPresent();
     }
 
     /** Returns the most recent outage, including the current one if it has just ended. */
     private Optional<Outage> latestOutage(Duration now) {
-        return missingSince.filter(_ -> respondingAgainAt.isPresent() || nodeProbes.result() != ConnectResult.ANSWERED)
+        return missingSince
+                .filter(_ ->
+                        respondingAgainAt.isPresent()
+                                || nodeProbes.result() != ConnectResult.ANSWERED)
                 .map(start -> new Outage(start.monotonic(), respondingAgainAt.orElse(now)))
                 .or(() -> lastOutage);
     }
 
     /**
      * Decides whether the server has failed.
+     *
      * @param hasVms whether the journal lists VMs on the server. Without VMs, the verdict is not
-     * urgent.
+     *     urgent.
      */
     public Verdict evaluate(Duration now, boolean hasVms, Timeouts timeouts) {
         if (everUp && hasVms && haveAllProcessesExited()) {
@@ -193,7 +212,8 @@ public record ServerLiveness(
             return new Verdict.Healthy();
         }
         var missingStart = missingSince.get().monotonic();
-        var lastSignOfLife = max(respondingAgainAt.orElse(missingStart), lastStableAt.orElse(missingStart));
+        var lastSignOfLife =
+                max(respondingAgainAt.orElse(missingStart), lastStableAt.orElse(missingStart));
         var streakStart = max(missingStart, nodeProbes.startedAt().monotonic());
         return switch (nodeProbes.result()) {
             // The long timeout assumes that the server is still renewing its lease, so that its VMs
@@ -205,9 +225,15 @@ public record ServerLiveness(
                             false);
             case REFUSED ->
                     verdict(
-                            hasElapsed(now, lastSignOfLife, max(timeouts.absent(), timeouts.refused()))
+                            hasElapsed(
+                                            now,
+                                            lastSignOfLife,
+                                            max(timeouts.absent(), timeouts.refused()))
                                     || (everUp
-                                            && hasElapsed(now, nodeProbes.startedAt().monotonic(), timeouts.refused())),
+                                            && hasElapsed(
+                                                    now,
+                                                    nodeProbes.startedAt().monotonic(),
+                                                    timeouts.refused())),
                             "node process exited and has not restarted",
                             true);
             case SILENT ->
@@ -217,7 +243,9 @@ public record ServerLiveness(
                                             && hasElapsed(
                                                     now,
                                                     streakStart,
-                                                    respondingAgainAt.isPresent() ? STARTUP_GRACE : timeouts.silent())),
+                                                    respondingAgainAt.isPresent()
+                                                            ? STARTUP_GRACE
+                                                            : timeouts.silent())),
                             "not responding",
                             false);
         };
@@ -235,25 +263,32 @@ public record ServerLiveness(
         if (missingSince.isPresent() && nodeProbes.result() != ConnectResult.ANSWERED) {
             return missingSince.map(Moment::monotonic);
         }
-        return haveAllProcessesExited() ? Optional.of(nodeProbes.startedAt().monotonic()) : Optional.empty();
+        return haveAllProcessesExited()
+                ? Optional.of(nodeProbes.startedAt().monotonic())
+                : Optional.empty();
     }
 
     /**
      * Returns whether this server vanished at about the same time as another server that is still
      * down. The result can be true even if this server has just returned, because servers reconnect
      * at different times after a network failure.
+     *
      * @param window the maximum gap between their disappearances, and between their returns
      */
     boolean vanishedWith(Duration otherLostAt, Duration now, Duration window) {
         var recentOutage = respondingAgainAt.isPresent() ? latestOutage(now) : lastOutage;
         return unresponsiveSince()
-                .or(() -> recentOutage.filter(outage -> outage.coincidesWith(otherLostAt, now, window)).map(Outage::since))
+                .or(() ->
+                        recentOutage
+                                .filter(outage -> outage.coincidesWith(otherLostAt, now, window))
+                                .map(Outage::since))
                 .filter(since -> since.minus(otherLostAt).abs().compareTo(window) <= 0)
                 .isPresent();
     }
 
     private boolean haveAllProcessesExited() {
-        return nodeProbes.isConfirmed(ConnectResult.REFUSED) && watchdogProbes.isConfirmed(ConnectResult.REFUSED);
+        return nodeProbes.isConfirmed(ConnectResult.REFUSED)
+                && watchdogProbes.isConfirmed(ConnectResult.REFUSED);
     }
 
     private static boolean hasElapsed(Duration now, Duration since, Duration limit) {
@@ -288,9 +323,15 @@ public record ServerLiveness(
         if (nodeProbes.count() == 0) {
             return observations;
         }
-        observations.add(new Evidence(nodeProbes.startedAt().wallClock(), observer, describeNodeProbes(server)));
+        observations.add(
+                new Evidence(
+                        nodeProbes.startedAt().wallClock(), observer, describeNodeProbes(server)));
         if (nodeProbes.result() == ConnectResult.REFUSED) {
-            observations.add(new Evidence(watchdogProbes.startedAt().wallClock(), observer, describeWatchdogProbes(server)));
+            observations.add(
+                    new Evidence(
+                            watchdogProbes.startedAt().wallClock(),
+                            observer,
+                            describeWatchdogProbes(server)));
         }
         observations.sort(java.util.Comparator.comparing(Evidence::at));
         return observations;

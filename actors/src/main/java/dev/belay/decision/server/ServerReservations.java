@@ -36,7 +36,8 @@ final class ServerReservations {
             return new Accepted<>(List.of(), List.of(confirmation));
         }
         if (existing == null && state.maintenance().isPresent()) {
-            return refuse(reserve, server.name(), ServerExplanation.maintenanceReason(server.name()));
+            return refuse(
+                    reserve, server.name(), ServerExplanation.maintenanceReason(server.name()));
         }
         int freeMiB = state.freeMiB() + (existing == null ? 0 : existing.memoryMiB());
         if (reserve.memoryMiB() > freeMiB) {

@@ -1,6 +1,5 @@
 package dev.belay.decision.server;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
@@ -10,6 +9,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -40,12 +40,13 @@ public sealed interface ServerState {
     /**
      * The server is admitted. Its lease (its permission to run VMs) is renewed, and VMs may be
      * placed on it.
+     *
      * @param fencingSuspension present if the server is unresponsive but not fenced, because most
-     * servers are unresponsive
+     *     servers are unresponsive
      * @param qemu empty until the server has reported it
      * @param components the last reported hardware health, or empty before the first report
      * @param missingPrerequisites the VMs that the server would be unable to start, each with the
-     * reported reason
+     *     reported reason
      */
     record Live(
             Server server,
@@ -71,7 +72,15 @@ public sealed interface ServerState {
                 Optional<Maintenance> maintenance,
                 Optional<QemuInfo> qemu,
                 List<Component> components) {
-            this(server, reservations, failures, fencingSuspension, maintenance, qemu, components, Map.of());
+            this(
+                    server,
+                    reservations,
+                    failures,
+                    fencingSuspension,
+                    maintenance,
+                    qemu,
+                    components,
+                    Map.of());
         }
 
         public Live(
@@ -92,17 +101,39 @@ public sealed interface ServerState {
         @Override
         public Live with(FailureHistory newFailures) {
             return new Live(
-                    server, reservations, newFailures, fencingSuspension, maintenance, qemu, components, missingPrerequisites);
+                    server,
+                    reservations,
+                    newFailures,
+                    fencingSuspension,
+                    maintenance,
+                    qemu,
+                    components,
+                    missingPrerequisites);
         }
 
         @Override
         public Live withMaintenance(Optional<Maintenance> newMaintenance) {
-            return new Live(server, reservations, failures, fencingSuspension, newMaintenance, qemu, components, missingPrerequisites);
+            return new Live(
+                    server,
+                    reservations,
+                    failures,
+                    fencingSuspension,
+                    newMaintenance,
+                    qemu,
+                    components,
+                    missingPrerequisites);
         }
 
         Live with(Optional<FencingSuspension> newSuspension) {
             return new Live(
-                    server, reservations, failures, newSuspension, maintenance, qemu, components, missingPrerequisites);
+                    server,
+                    reservations,
+                    failures,
+                    newSuspension,
+                    maintenance,
+                    qemu,
+                    components,
+                    missingPrerequisites);
         }
 
         Live with(QemuInfo reported) {
@@ -119,20 +150,50 @@ public sealed interface ServerState {
 
         Live with(Server updated) {
             return new Live(
-                    updated, reservations, failures, fencingSuspension, maintenance, qemu, components, missingPrerequisites);
+                    updated,
+                    reservations,
+                    failures,
+                    fencingSuspension,
+                    maintenance,
+                    qemu,
+                    components,
+                    missingPrerequisites);
         }
 
         Live with(Map<VmName, Reservation> newReservations) {
-            return new Live(server, newReservations, failures, fencingSuspension, maintenance, qemu, components, missingPrerequisites);
+            return new Live(
+                    server,
+                    newReservations,
+                    failures,
+                    fencingSuspension,
+                    maintenance,
+                    qemu,
+                    components,
+                    missingPrerequisites);
         }
 
         Live withComponents(List<Component> reported) {
-            return new Live(server, reservations, failures, fencingSuspension, maintenance, qemu, reported, missingPrerequisites);
+            return new Live(
+                    server,
+                    reservations,
+                    failures,
+                    fencingSuspension,
+                    maintenance,
+                    qemu,
+                    reported,
+                    missingPrerequisites);
         }
 
         Live withMissingPrerequisites(Map<VmName, String> reported) {
             return new Live(
-                    server, reservations, failures, fencingSuspension, maintenance, qemu, components, reported);
+                    server,
+                    reservations,
+                    failures,
+                    fencingSuspension,
+                    maintenance,
+                    qemu,
+                    components,
+                    reported);
         }
 
         public int reservedMiB() {
@@ -147,9 +208,11 @@ public sealed interface ServerState {
     /**
      * The server is unresponsive, and the cluster is waiting for its lease to expire. None of its
      * VMs has been reassigned, because the server may still respond in time.
+     *
      * @param live the state to return to if the server responds
      */
-    record Suspect(Live live, @WireName("number") long suspicionId, List<Evidence> evidence) implements Registered {
+    record Suspect(Live live, @WireName("number") long suspicionId, List<Evidence> evidence)
+            implements Registered {
         public Suspect {
             evidence = List.copyOf(evidence);
         }
@@ -232,7 +295,11 @@ public sealed interface ServerState {
     }
 
     /** There is proof that the server has stopped running VMs. */
-    record Fenced(Server server, FencingProof proof, @WireName("losses") FailureHistory failures, Optional<Maintenance> maintenance)
+    record Fenced(
+            Server server,
+            FencingProof proof,
+            @WireName("losses") FailureHistory failures,
+            Optional<Maintenance> maintenance)
             implements Registered {
         public Fenced(Server server, FencingProof proof, FailureHistory failures) {
             this(server, proof, failures, Optional.empty());
@@ -250,20 +317,23 @@ public sealed interface ServerState {
     }
 
     /** So many servers vanished at about the same time that none is fenced (safety.md 16). */
-    record FencingSuspension(@WireName("vanished") int vanishedServers, @WireName("before") int totalServers) {}
+    record FencingSuspension(
+            @WireName("vanished") int vanishedServers, @WireName("before") int totalServers) {}
 
     /**
      * An operator's request to keep the server free of VMs until further notice.
+     *
      * @param restartVms whether VMs that cannot migrate live are stopped and started elsewhere
      */
     record Maintenance(Instant since, boolean restartVms) {}
 
     /**
      * One incarnation (generation) of a server.
+     *
      * @param bootId the kernel's boot ID. The incarnation is valid only during that boot
      * @param memoryMiB the memory available to guests
      * @param terms the settings of the longest lease that the incarnation may have held, or empty
-     * if an older Belay version did not record them
+     *     if an older Belay version did not record them
      */
     record Server(
             ServerName name,
@@ -284,7 +354,8 @@ public sealed interface ServerState {
          * Returns whether the recorded wait for lease expiry is long enough for the given settings.
          */
         boolean covers(LeaseTerms nodeTerms) {
-            return terms.filter(recorded -> recorded.expiryWait().compareTo(nodeTerms.expiryWait()) >= 0)
+            return terms.filter(recorded ->
+                            recorded.expiryWait().compareTo(nodeTerms.expiryWait()) >= 0)
                     .isPresent();
         }
 

@@ -12,12 +12,12 @@ import dev.belay.decision.server.ServerEvent.FenceAgentFailed;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspended;
 import dev.belay.decision.server.ServerEvent.ServerFenced;
-import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Fencing;
-import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Server;
+import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.decision.server.ServerState.Unknown;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -47,6 +47,7 @@ public final class ServerStateMachine {
 
     /**
      * Decides how to handle an input.
+     *
      * @param at wall-clock time, stored with the events but never used in decisions
      */
     public static Decision<ServerEvent, ServerAction> decide(
@@ -101,7 +102,8 @@ public final class ServerStateMachine {
                             && !join.cleanedUp() ->
                     ServerAdmission.readmit(state, at, join);
             case ServerInput.Join join ->
-                    ServerAdmission.admitNextIncarnation(at, state, join, ServerReservations.reservedVms(state));
+                    ServerAdmission.admitNextIncarnation(
+                            at, state, join, ServerReservations.reservedVms(state));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
                     ignored("not about the current incarnation " + server.incarnation());
             // While automatic failover is disarmed, the server is not fenced: it may return before
@@ -111,7 +113,9 @@ public final class ServerStateMachine {
             case ServerInput.Lost lost when ServerDamping.isMassFailure(lost) ->
                     state.fencingSuspension().isPresent()
                             ? ignored("fencing is already suspended")
-                            : accepted(new FencingSuspended(at, lost.vanishedServers(), lost.totalServers()));
+                            : accepted(
+                                    new FencingSuspended(
+                                            at, lost.vanishedServers(), lost.totalServers()));
             case ServerInput.Lost lost when lost.fencingFutile() ->
                     ignored("the server only runs unreachable lockstep pairs");
             case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
@@ -123,17 +127,25 @@ public final class ServerStateMachine {
             case ServerInput.FenceAgentFinished _ -> ignored("not being fenced");
             case ServerInput.Reserve reserve -> ServerReservations.reserve(state, at, reserve);
             case ServerInput.Release release -> ServerReservations.release(state, at, release);
-            case ServerInput.QueryIncarnationStatus query -> replyWithStatus(server, at, query, Optional.empty());
+            case ServerInput.QueryIncarnationStatus query ->
+                    replyWithStatus(server, at, query, Optional.empty());
             case ServerInput.ComponentsReported report -> onComponentsReported(state, at, report);
-            case ServerInput.MissingPrerequisitesReported report -> onPrerequisitesReported(state, at, report);
-            case ServerInput.FailureExpired(var failureNumber) -> ServerDamping.onFailureExpired(state, at, failureNumber);
+            case ServerInput.MissingPrerequisitesReported report ->
+                    onPrerequisitesReported(state, at, report);
+            case ServerInput.FailureExpired(var failureNumber) ->
+                    ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown(var incarnation) ->
                     ServerDamping.onCooledDown(state, at, incarnation);
             case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
-            case ServerInput.MaintenanceRequest request -> ServerDamping.onMaintenanceRequest(state, at, request);
+            case ServerInput.MaintenanceRequest request ->
+                    ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
                     ServerDamping.onConfirmOff(
-                            state, confirmation, () -> startFencing(state, at, ServerDamping.operatorEvidence(at, server)));
+                            state,
+                            confirmation,
+                            () ->
+                                    startFencing(
+                                            state, at, ServerDamping.operatorEvidence(at, server)));
         };
     }
 
@@ -154,10 +166,13 @@ public final class ServerStateMachine {
         }
         return report.missingPrerequisites().equals(state.missingPrerequisites())
                 ? ignored("already known")
-                : accepted(new ServerEvent.MissingPrerequisitesChanged(at, report.missingPrerequisites()));
+                : accepted(
+                        new ServerEvent.MissingPrerequisitesChanged(
+                                at, report.missingPrerequisites()));
     }
 
-    static Accepted<ServerEvent, ServerAction> startFencing(Live state, Instant at, List<Evidence> evidence) {
+    static Accepted<ServerEvent, ServerAction> startFencing(
+            Live state, Instant at, List<Evidence> evidence) {
         var server = state.server();
         var events = new ArrayList<ServerEvent>();
         var actions = new ArrayList<ServerAction>();
@@ -182,7 +197,9 @@ public final class ServerStateMachine {
         if (!signOff.incarnation().equals(server.incarnation())) {
             return ignored("not about the current incarnation " + server.incarnation());
         }
-        var completion = completeFencing(server, ServerReservations.reservedVms(state), at, shutdownProof(at));
+        var completion =
+                completeFencing(
+                        server, ServerReservations.reservedVms(state), at, shutdownProof(at));
         var events = new ArrayList<ServerEvent>();
         events.add(new ServerFenced(at, server.name(), server.incarnation(), List.of()));
         events.addAll(completion.events());
@@ -190,17 +207,20 @@ public final class ServerStateMachine {
     }
 
     private static FencingProof shutdownProof(Instant at) {
-        return new FencingProof(FencingProof.Kind.CLEANED, "the server stopped all its VMs and shut down", at);
+        return new FencingProof(
+                FencingProof.Kind.CLEANED, "the server stopped all its VMs and shut down", at);
     }
 
     /**
      * Calls the fence agent, unless the server is in maintenance and already evacuated. In that
      * case no VM is waiting for the fencing, and the operator does not want the server powered off.
      */
-    private static void addFenceAgentCall(List<ServerAction> actions, Registered state, List<VmName> vms) {
+    private static void addFenceAgentCall(
+            List<ServerAction> actions, Registered state, List<VmName> vms) {
         if (state.maintenance().isEmpty() || !vms.isEmpty()) {
             actions.add(
-                    new ServerAction.CallFenceAgent(state.server().name(), state.server().incarnation()));
+                    new ServerAction.CallFenceAgent(
+                            state.server().name(), state.server().incarnation()));
         }
     }
 
@@ -208,7 +228,8 @@ public final class ServerStateMachine {
             Fencing state, Instant at, ServerInput input) {
         var server = state.server();
         return switch (input) {
-            case ServerInput.Join join -> ServerAdmission.admitNextIncarnation(at, state, join, state.vms());
+            case ServerInput.Join join ->
+                    ServerAdmission.admitNextIncarnation(at, state, join, state.vms());
             case ServerInput.Lost _ -> ignored("already being fenced");
             case ServerInput.Responded _ -> ignored("already being fenced");
             case ServerInput.SignedOff(var incarnation)
@@ -232,7 +253,11 @@ public final class ServerStateMachine {
                     ignored("refers to a different fencing operation");
             case ServerInput.FenceAgentFinished(_, var poweredOff, var detail)
                     when poweredOff && state.agentFailure().isEmpty() ->
-                    completeFencing(server, state.vms(), at, new FencingProof(FencingProof.Kind.AGENT, detail, at));
+                    completeFencing(
+                            server,
+                            state.vms(),
+                            at,
+                            new FencingProof(FencingProof.Kind.AGENT, detail, at));
             case ServerInput.FenceAgentFinished(_, _, var detail) ->
                     state.agentFailure().isPresent()
                             ? ignored("fence agent failure already recorded")
@@ -249,13 +274,18 @@ public final class ServerStateMachine {
                             query,
                             Optional.of(
                                     new VmInput.ServerLost(
-                                            server.name(), server.incarnation(), state.evidence())));
-            case ServerInput.FailureExpired(var failureNumber) -> ServerDamping.onFailureExpired(state, at, failureNumber);
+                                            server.name(),
+                                            server.incarnation(),
+                                            state.evidence())));
+            case ServerInput.FailureExpired(var failureNumber) ->
+                    ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown _ -> ignored("already down");
             case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
-            case ServerInput.MaintenanceRequest request -> ServerDamping.onMaintenanceRequest(state, at, request);
+            case ServerInput.MaintenanceRequest request ->
+                    ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
-                    ServerDamping.onConfirmOff(state, confirmation, () -> ignored("already being fenced"));
+                    ServerDamping.onConfirmOff(
+                            state, confirmation, () -> ignored("already being fenced"));
         };
     }
 
@@ -264,7 +294,8 @@ public final class ServerStateMachine {
         var server = state.server();
         return switch (input) {
             case ServerInput.Join join when contradictsProof(state, join) -> voidProof(state, at);
-            case ServerInput.Join join -> ServerAdmission.admitNextIncarnation(at, state, join, List.of());
+            case ServerInput.Join join ->
+                    ServerAdmission.admitNextIncarnation(at, state, join, List.of());
             case ServerInput.Lost _ -> ignored("already fenced");
             case ServerInput.Responded _ -> ignored("already fenced");
             case ServerInput.SignedOff _ -> ignored("already fenced");
@@ -277,7 +308,9 @@ public final class ServerStateMachine {
                             && state.proof().kind() == FencingProof.Kind.LEASE ->
                     accepted(
                             new FencingProved(
-                                    at, incarnation, new FencingProof(FencingProof.Kind.AGENT, detail, at)));
+                                    at,
+                                    incarnation,
+                                    new FencingProof(FencingProof.Kind.AGENT, detail, at)));
             case ServerInput.FenceAgentFinished _ -> ignored("fencing already confirmed");
             case ServerInput.Reserve reserve ->
                     ServerReservations.refuse(
@@ -293,10 +326,12 @@ public final class ServerStateMachine {
                             Optional.of(
                                     new VmInput.FenceProved(
                                             server.name(), server.incarnation(), state.proof())));
-            case ServerInput.FailureExpired(var failureNumber) -> ServerDamping.onFailureExpired(state, at, failureNumber);
+            case ServerInput.FailureExpired(var failureNumber) ->
+                    ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown _ -> ignored("already down");
             case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
-            case ServerInput.MaintenanceRequest request -> ServerDamping.onMaintenanceRequest(state, at, request);
+            case ServerInput.MaintenanceRequest request ->
+                    ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
                     ServerDamping.onConfirmOff(
                             state,
@@ -319,7 +354,8 @@ public final class ServerStateMachine {
      */
     private static boolean contradictsProof(Fenced state, ServerInput.Join join) {
         boolean wasConfirmedOff =
-                state.proof().kind() == FencingProof.Kind.AGENT || state.proof().kind() == FencingProof.Kind.PERSON;
+                state.proof().kind() == FencingProof.Kind.AGENT
+                        || state.proof().kind() == FencingProof.Kind.PERSON;
         return wasConfirmedOff
                 && join.lastIncarnation().equals(state.server().incarnation())
                 && join.bootId().equals(state.server().bootId())
@@ -348,13 +384,19 @@ public final class ServerStateMachine {
 
     /**
      * Replies to a VM's query about an incarnation.
+     *
      * @param status the report on the latest incarnation, or empty while it is live
      */
     static Decision<ServerEvent, ServerAction> replyWithStatus(
-            Server server, Instant at, ServerInput.QueryIncarnationStatus query, Optional<VmInput> status) {
+            Server server,
+            Instant at,
+            ServerInput.QueryIncarnationStatus query,
+            Optional<VmInput> status) {
         if (server.incarnation().isAfter(query.incarnation())) {
             // A newer incarnation implies that the older one was confirmed stopped.
-            var proof = new FencingProof(FencingProof.Kind.CLEANED, "the server has a newer incarnation", at);
+            var proof =
+                    new FencingProof(
+                            FencingProof.Kind.CLEANED, "the server has a newer incarnation", at);
             return actionOnly(
                     new ServerAction.NotifyVm(
                             query.vm(),
@@ -390,7 +432,9 @@ public final class ServerStateMachine {
                 var actions = new ArrayList<>(ServerDamping.pendingTimers(s));
                 // Do not call the agent again. It may already have powered the server off while
                 // there was no quorum to record that, and the server may now be back.
-                actions.add(ServerAction.AwaitLeaseExpiry.of(s.server(), ServerAction.AwaitLeaseExpiry.FENCED));
+                actions.add(
+                        ServerAction.AwaitLeaseExpiry.of(
+                                s.server(), ServerAction.AwaitLeaseExpiry.FENCED));
                 addLostNotifications(actions, s.server(), s.vms(), s.evidence());
                 yield actions;
             }

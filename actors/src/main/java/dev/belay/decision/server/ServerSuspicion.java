@@ -4,12 +4,12 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.FencingProof;
-import dev.belay.decision.server.ServerEvent.SuspicionCleared;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspended;
 import dev.belay.decision.server.ServerEvent.ServerSuspected;
-import dev.belay.decision.server.ServerState.Suspect;
+import dev.belay.decision.server.ServerEvent.SuspicionCleared;
 import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Suspect;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,7 +26,8 @@ import java.util.Optional;
 final class ServerSuspicion {
     private ServerSuspicion() {}
 
-    static Decision<ServerEvent, ServerAction> begin(Live state, Instant at, ServerInput.Lost lost) {
+    static Decision<ServerEvent, ServerAction> begin(
+            Live state, Instant at, ServerInput.Lost lost) {
         var server = state.server();
         return new Accepted<>(
                 List.of(
@@ -39,7 +40,8 @@ final class ServerSuspicion {
                 List.of(ServerAction.AwaitLeaseExpiry.of(server, lost.suspicionId())));
     }
 
-    static Decision<ServerEvent, ServerAction> decide(Suspect state, Instant at, ServerInput input) {
+    static Decision<ServerEvent, ServerAction> decide(
+            Suspect state, Instant at, ServerInput input) {
         var server = state.server();
         return switch (input) {
             // A join request does not clear the suspicion. The request may have been delayed, and
@@ -47,14 +49,16 @@ final class ServerSuspicion {
             case ServerInput.Join join when isRepeatedJoin(state, join) ->
                     new Ignored<>("the coordinator has not seen the server return");
             case ServerInput.Join join ->
-                    ServerAdmission.admitNextIncarnation(at, state, join, ServerReservations.reservedVms(state.live()));
+                    ServerAdmission.admitNextIncarnation(
+                            at, state, join, ServerReservations.reservedVms(state.live()));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
                     new Ignored<>("not about the current incarnation " + server.incarnation());
             case ServerInput.Lost lost when !mayBeFenced(lost) -> skipFencing(state, at, lost);
             case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
                     ServerStateMachine.startFencing(state.live(), at, lost.evidence());
             case ServerInput.Lost _ -> new Ignored<>("waiting for the lease to expire");
-            case ServerInput.Responded(var incarnation) when incarnation.equals(server.incarnation()) ->
+            case ServerInput.Responded(var incarnation)
+                    when incarnation.equals(server.incarnation()) ->
                     onResponded(state, at);
             case ServerInput.Responded _ -> new Ignored<>("a different incarnation responded");
             case ServerInput.LeaseExpired expiry
@@ -67,26 +71,37 @@ final class ServerSuspicion {
                                     mayBeFenced(observation)
                                             ? fence(state, at, expiry.detail(), observation)
                                             : skipFencing(state, at, observation))
-                            .orElseGet(
-                                    () -> clearSuspicion(state, at, "the server no longer appears to be down"));
-            case ServerInput.SignedOff signOff -> ServerStateMachine.onSignedOff(state.live(), at, signOff);
+                            .orElseGet(() ->
+                                    clearSuspicion(
+                                            state, at, "the server no longer appears to be down"));
+            case ServerInput.SignedOff signOff ->
+                    ServerStateMachine.onSignedOff(state.live(), at, signOff);
             case ServerInput.FenceAgentFinished _ -> new Ignored<>("not being fenced");
             case ServerInput.Reserve reserve ->
                     ServerReservations.refuse(reserve, server.name(), "currently not responding");
-            case ServerInput.Release release -> ServerReservations.release(state.live(), at, release);
+            case ServerInput.Release release ->
+                    ServerReservations.release(state.live(), at, release);
             case ServerInput.QueryIncarnationStatus query ->
                     ServerStateMachine.replyWithStatus(server, at, query, Optional.empty());
-            case ServerInput.ComponentsReported report -> ServerStateMachine.onComponentsReported(state.live(), at, report);
-            case ServerInput.MissingPrerequisitesReported report -> ServerStateMachine.onPrerequisitesReported(state.live(), at, report);
-            case ServerInput.FailureExpired(var failureNumber) -> ServerDamping.onFailureExpired(state, at, failureNumber);
+            case ServerInput.ComponentsReported report ->
+                    ServerStateMachine.onComponentsReported(state.live(), at, report);
+            case ServerInput.MissingPrerequisitesReported report ->
+                    ServerStateMachine.onPrerequisitesReported(state.live(), at, report);
+            case ServerInput.FailureExpired(var failureNumber) ->
+                    ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown _ -> new Ignored<>("currently not responding");
             case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
-            case ServerInput.MaintenanceRequest request -> ServerDamping.onMaintenanceRequest(state, at, request);
+            case ServerInput.MaintenanceRequest request ->
+                    ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
                     ServerDamping.onConfirmOff(
                             state,
                             confirmation,
-                            () -> ServerStateMachine.startFencing(state.live(), at, ServerDamping.operatorEvidence(at, server)));
+                            () ->
+                                    ServerStateMachine.startFencing(
+                                            state.live(),
+                                            at,
+                                            ServerDamping.operatorEvidence(at, server)));
         };
     }
 
@@ -127,13 +142,17 @@ final class ServerSuspicion {
                 ? new Accepted<>(
                         List.of(
                                 clearedEvent(state, at, "most servers are not responding"),
-                                new FencingSuspended(at, lost.vanishedServers(), lost.totalServers())),
+                                new FencingSuspended(
+                                        at, lost.vanishedServers(), lost.totalServers())),
                         coolDownActions(state, state.failures().quarantined()))
                 : clearSuspicion(state, at, "fencing is currently not allowed");
     }
 
-    private static Decision<ServerEvent, ServerAction> clearSuspicion(Suspect state, Instant at, String reason) {
-        return new Accepted<>(List.of(clearedEvent(state, at, reason)), coolDownActions(state, state.failures().quarantined()));
+    private static Decision<ServerEvent, ServerAction> clearSuspicion(
+            Suspect state, Instant at, String reason) {
+        return new Accepted<>(
+                List.of(clearedEvent(state, at, reason)),
+                coolDownActions(state, state.failures().quarantined()));
     }
 
     /**
@@ -148,7 +167,8 @@ final class ServerSuspicion {
     }
 
     private static ServerEvent clearedEvent(Suspect state, Instant at, String reason) {
-        return new SuspicionCleared(at, state.server().name(), state.server().incarnation(), reason);
+        return new SuspicionCleared(
+                at, state.server().name(), state.server().incarnation(), reason);
     }
 
     /**
@@ -165,12 +185,16 @@ final class ServerSuspicion {
         var actions =
                 new ArrayList<>(
                         fencing.actions().stream()
-                                .filter(action -> !(action instanceof ServerAction.AwaitLeaseExpiry))
                                 .filter(action ->
-                                        observation.mode() != ServerInput.FencingMode.AFTER_LEASE_EXPIRY
+                                        !(action instanceof ServerAction.AwaitLeaseExpiry))
+                                .filter(action ->
+                                        observation.mode()
+                                                        != ServerInput.FencingMode
+                                                                .AFTER_LEASE_EXPIRY
                                                 || !(action instanceof ServerAction.CallFenceAgent))
                                 .toList());
-        ServerAdmission.addProofNotifications(actions, server, ServerReservations.reservedVms(state.live()), proof);
+        ServerAdmission.addProofNotifications(
+                actions, server, ServerReservations.reservedVms(state.live()), proof);
         return new Accepted<>(events, actions);
     }
 }

@@ -17,11 +17,13 @@ import java.util.Map;
  * <p>Queuing a command is as safe as a network delay: nothing has started, and all checks run when
  * the command is dequeued (safety.md 11). Losing a command, for example in a crash, is harmless
  * because the sender repeats it until it gets a reply.
+ *
  * @param dispatched each VM's latest start, which occupies a slot until it finishes or the slot
- * times out
+ *     times out
  * @param waiting the queued commands, in the order in which they will start
  */
-public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List<StartReplica> waiting) {
+public record StartQueue(
+        int concurrency, List<DispatchedStart> dispatched, List<StartReplica> waiting) {
     /**
      * How long a start may occupy a slot. A slower start is probably blocked, for example on a disk
      * lock, and must not hold up other starts.
@@ -41,6 +43,7 @@ public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List
 
     /**
      * Handles a start command, which may be a duplicate.
+     *
      * @param now monotonic time
      */
     public Transition<StartQueue, StartReplica> enqueue(StartReplica command, Duration now) {
@@ -74,7 +77,8 @@ public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List
                         dispatched.stream()
                                 .map(start ->
                                         start.runRight().equals(runRight)
-                                                ? new DispatchedStart(runRight, start.priority(), now)
+                                                ? new DispatchedStart(
+                                                        runRight, start.priority(), now)
                                                 : start)
                                 .toList(),
                         waiting)
@@ -85,8 +89,12 @@ public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List
     public Transition<StartQueue, StartReplica> cancel(RunRight runRight, Duration now) {
         return new StartQueue(
                         concurrency,
-                        dispatched.stream().filter(start -> !isSameOrOlder(start.runRight(), runRight)).toList(),
-                        waiting.stream().filter(start -> !isSameOrOlder(start.runRight(), runRight)).toList())
+                        dispatched.stream()
+                                .filter(start -> !isSameOrOlder(start.runRight(), runRight))
+                                .toList(),
+                        waiting.stream()
+                                .filter(start -> !isSameOrOlder(start.runRight(), runRight))
+                                .toList())
                 .dispatch(now);
     }
 
@@ -102,7 +110,9 @@ public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List
         for (var command : waiting) {
             if (mayStart(command, started, now)) {
                 started.removeIf(start -> start.runRight().vm().equals(command.runRight().vm()));
-                started.add(new DispatchedStart(command.runRight(), priority(command), now.plus(SLOT_TIMEOUT)));
+                started.add(
+                        new DispatchedStart(
+                                command.runRight(), priority(command), now.plus(SLOT_TIMEOUT)));
                 toStart.add(command);
             } else {
                 stillWaiting.add(command);
@@ -116,9 +126,12 @@ public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List
      * the server would be overloaded.
      */
     private boolean mayStart(StartReplica command, List<DispatchedStart> started, Duration now) {
-        var activeStarts = started.stream().filter(start -> start.slotExpiresAt().compareTo(now) > 0).toList();
+        var activeStarts =
+                started.stream().filter(start -> start.slotExpiresAt().compareTo(now) > 0).toList();
         return activeStarts.size() < 2 * concurrency
-                && activeStarts.stream().filter(start -> start.priority() >= priority(command)).count()
+                && activeStarts.stream()
+                                .filter(start -> start.priority() >= priority(command))
+                                .count()
                         < concurrency;
     }
 

@@ -1,12 +1,14 @@
 package dev.belay.decision.server;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 
 /**
  * A temporary route for a bridge's guest traffic after the bridge's uplink (its NIC to the client
  * network) has failed. The traffic goes through a tunnel to the bridge of the same name on another
  * server.
+ *
  * @param tunnelId chosen at random for each failover, so that it cannot be guessed
  */
-public record UplinkFailover(String bridge, ServerName from, ServerName through, @WireName("number") int tunnelId) {}
+public record UplinkFailover(
+        String bridge, ServerName from, ServerName through, @WireName("number") int tunnelId) {}

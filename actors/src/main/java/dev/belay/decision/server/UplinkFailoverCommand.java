@@ -8,10 +8,12 @@ package dev.belay.decision.server;
 public sealed interface UplinkFailoverCommand {
     /**
      * Asks the lender to open its end of the tunnel, or to keep it open.
+     *
      * @param requireGateway true if this server cannot reach the gateway. The lender then agrees
-     * only if it can.
+     *     only if it can.
      */
-    record RequestUplink(UplinkFailover failover, boolean requireGateway) implements UplinkFailoverCommand {}
+    record RequestUplink(UplinkFailover failover, boolean requireGateway)
+            implements UplinkFailoverCommand {}
 
     /** Prepares the local end of the tunnel while the request is pending. */
     record Prepare(UplinkFailover failover) implements UplinkFailoverCommand {}

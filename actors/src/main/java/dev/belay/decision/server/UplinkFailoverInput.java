@@ -10,12 +10,17 @@ import java.util.List;
 public sealed interface UplinkFailoverInput {
     /**
      * The bridge's uplink was checked.
+     *
      * @param candidates the reachable servers that could carry the traffic, best first
      * @param periodic true for the periodic poll, which advances timeouts, and false for a check
-     * triggered by an event
+     *     triggered by an event
      */
     record UplinkPolled(
-            Uplink uplink, ServerName self, List<ServerName> candidates, int nextTunnelId, boolean periodic)
+            Uplink uplink,
+            ServerName self,
+            List<ServerName> candidates,
+            int nextTunnelId,
+            boolean periodic)
             implements UplinkFailoverInput {
         public UplinkPolled {
             candidates = List.copyOf(candidates);

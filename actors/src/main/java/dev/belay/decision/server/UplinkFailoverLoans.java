@@ -24,9 +24,11 @@ public record UplinkFailoverLoans(Map<UplinkFailover, Integer> pollsSinceRenewal
 
     /**
      * Handles a new or renewed request to use an uplink.
+     *
      * @param requireGateway whether to refuse unless this server can reach the gateway
      */
-    public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onRequest(UplinkFailover failover, boolean requireGateway, Uplink uplink) {
+    public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onRequest(
+            UplinkFailover failover, boolean requireGateway, Uplink uplink) {
         var loans = new HashMap<>(pollsSinceRenewal);
         var commands = new ArrayList<UplinkFailoverCommand>();
         for (var other : pollsSinceRenewal.keySet()) {
@@ -53,7 +55,8 @@ public record UplinkFailoverLoans(Map<UplinkFailover, Integer> pollsSinceRenewal
         return new Transition<>(new UplinkFailoverLoans(loans), commands);
     }
 
-    public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onRelease(UplinkFailover failover) {
+    public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onRelease(
+            UplinkFailover failover) {
         var loans = new HashMap<>(pollsSinceRenewal);
         return loans.remove(failover) == null
                 ? Transition.of(this)
@@ -62,10 +65,12 @@ public record UplinkFailoverLoans(Map<UplinkFailover, Integer> pollsSinceRenewal
 
     /**
      * Ends the uplink's expired loans, or all of its loans if the uplink can no longer be lent.
+     *
      * @param periodic true for the once-per-second poll, which counts toward expiry; false for a
-     * check that an event triggered
+     *     check that an event triggered
      */
-    public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onPoll(Uplink uplink, boolean periodic) {
+    public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onPoll(
+            Uplink uplink, boolean periodic) {
         var loans = new HashMap<>(pollsSinceRenewal);
         var commands = new ArrayList<UplinkFailoverCommand>();
         var refusal = refusalReason(uplink);

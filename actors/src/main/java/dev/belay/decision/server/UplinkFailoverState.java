@@ -11,9 +11,13 @@ public sealed interface UplinkFailoverState {
 
     /**
      * The uplink is unhealthy, and this server is looking for another server to carry the traffic.
+     *
      * @param triedServers the servers that refused or did not reply
      */
-    record Requesting(Optional<UplinkFailover> pendingRequest, int unansweredPolls, Set<ServerName> triedServers)
+    record Requesting(
+            Optional<UplinkFailover> pendingRequest,
+            int unansweredPolls,
+            Set<ServerName> triedServers)
             implements UplinkFailoverState {
         public Requesting {
             triedServers = Set.copyOf(triedServers);
@@ -22,8 +26,10 @@ public sealed interface UplinkFailoverState {
 
     /**
      * Traffic is tunneled through another server.
+     *
      * @param unansweredPolls the number of polls since that server last confirmed the tunnel
      * @param idlePolls consecutive polls in which the local uplink was healthy or had no guests
      */
-    record Rerouted(UplinkFailover failover, int unansweredPolls, int idlePolls) implements UplinkFailoverState {}
+    record Rerouted(UplinkFailover failover, int unansweredPolls, int idlePolls)
+            implements UplinkFailoverState {}
 }

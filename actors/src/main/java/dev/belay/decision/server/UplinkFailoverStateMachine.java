@@ -2,15 +2,15 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Transition;
-import dev.belay.decision.server.UplinkFailoverCommand.RequestUplink;
+import dev.belay.decision.server.UplinkFailoverCommand.Prepare;
 import dev.belay.decision.server.UplinkFailoverCommand.ReleaseUplink;
+import dev.belay.decision.server.UplinkFailoverCommand.RequestUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.RerouteGuests;
 import dev.belay.decision.server.UplinkFailoverCommand.RestoreGuestRoute;
-import dev.belay.decision.server.UplinkFailoverCommand.Prepare;
 import dev.belay.decision.server.UplinkFailoverInput.UplinkPolled;
-import dev.belay.decision.server.UplinkFailoverState.Rerouted;
-import dev.belay.decision.server.UplinkFailoverState.Requesting;
 import dev.belay.decision.server.UplinkFailoverState.Direct;
+import dev.belay.decision.server.UplinkFailoverState.Requesting;
+import dev.belay.decision.server.UplinkFailoverState.Rerouted;
 import dev.belay.model.ServerName;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -41,8 +41,9 @@ public final class UplinkFailoverStateMachine {
 
     /**
      * Decides how to handle an input.
+     *
      * @param failbackPolls how many consecutive polls the uplink must be healthy or unused before
-     * traffic returns to it
+     *     traffic returns to it
      */
     public static Transition<UplinkFailoverState, UplinkFailoverCommand> decide(
             UplinkFailoverState state, UplinkFailoverInput input, int failbackPolls) {
@@ -53,7 +54,8 @@ public final class UplinkFailoverStateMachine {
         };
     }
 
-    private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenDirect(Direct state, UplinkFailoverInput input) {
+    private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenDirect(
+            Direct state, UplinkFailoverInput input) {
         return switch (input) {
             case UplinkPolled poll when needsFailover(poll.uplink()) -> {
                 var next = requestFromNextServer(poll, Set.of());
@@ -66,12 +68,14 @@ public final class UplinkFailoverStateMachine {
                         : next;
             }
             // This is a late reply to an abandoned request.
-            case UplinkFailoverInput.Opened(var failover) -> Transition.of(state, new ReleaseUplink(failover));
+            case UplinkFailoverInput.Opened(var failover) ->
+                    Transition.of(state, new ReleaseUplink(failover));
             case UplinkPolled _, UplinkFailoverInput.Refused _ -> Transition.of(state);
         };
     }
 
-    private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenRequesting(Requesting state, UplinkFailoverInput input) {
+    private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenRequesting(
+            Requesting state, UplinkFailoverInput input) {
         return switch (input) {
             case UplinkPolled poll when !canFailOver(poll.uplink()) -> {
                 var commands = new ArrayList<UplinkFailoverCommand>();
@@ -79,14 +83,23 @@ public final class UplinkFailoverStateMachine {
                 state.pendingRequest().map(ReleaseUplink::new).ifPresent(commands::add);
                 yield new Transition<>(new Direct(), commands);
             }
-            case UplinkPolled poll when state.pendingRequest().isPresent() && poll.periodic() && state.unansweredPolls() > 0 -> {
+            case UplinkPolled poll
+                    when state.pendingRequest().isPresent()
+                            && poll.periodic()
+                            && state.unansweredPolls() > 0 -> {
                 var timedOutRequest = state.pendingRequest().get();
-                var next = requestFromNextServer(poll, withServer(state.triedServers(), timedOutRequest.through()));
+                var next =
+                        requestFromNextServer(
+                                poll, withServer(state.triedServers(), timedOutRequest.through()));
                 yield withCommand(next, new ReleaseUplink(timedOutRequest));
             }
             // Do not time out on the first poll, which may come right after the request.
             case UplinkPolled poll when state.pendingRequest().isPresent() ->
-                    Transition.of(new Requesting(state.pendingRequest(), poll.periodic() ? 1 : state.unansweredPolls(), state.triedServers()));
+                    Transition.of(
+                            new Requesting(
+                                    state.pendingRequest(),
+                                    poll.periodic() ? 1 : state.unansweredPolls(),
+                                    state.triedServers()));
             // Once all servers have been tried, start over at the next periodic poll.
             case UplinkPolled poll ->
                     requestFromNextServer(
@@ -96,9 +109,14 @@ public final class UplinkFailoverStateMachine {
                                     : state.triedServers());
             case UplinkFailoverInput.Opened(var failover) when isPending(state, failover) ->
                     Transition.of(new Rerouted(failover, 0, 0), new RerouteGuests(failover));
-            case UplinkFailoverInput.Opened(var failover) -> Transition.of(state, new ReleaseUplink(failover));
+            case UplinkFailoverInput.Opened(var failover) ->
+                    Transition.of(state, new ReleaseUplink(failover));
             case UplinkFailoverInput.Refused(var failover) when isPending(state, failover) ->
-                    Transition.of(new Requesting(Optional.empty(), 0, withServer(state.triedServers(), failover.through())));
+                    Transition.of(
+                            new Requesting(
+                                    Optional.empty(),
+                                    0,
+                                    withServer(state.triedServers(), failover.through())));
             case UplinkFailoverInput.Refused _ -> Transition.of(state);
         };
     }
@@ -109,27 +127,42 @@ public final class UplinkFailoverStateMachine {
             case UplinkPolled poll -> whenRerouted(state, poll, failbackPolls);
             case UplinkFailoverInput.Opened(var failover) when failover.equals(state.failover()) ->
                     Transition.of(new Rerouted(state.failover(), 0, state.idlePolls()));
-            case UplinkFailoverInput.Opened(var failover) -> Transition.of(state, new ReleaseUplink(failover));
+            case UplinkFailoverInput.Opened(var failover) ->
+                    Transition.of(state, new ReleaseUplink(failover));
             case UplinkFailoverInput.Refused(var failover) when failover.equals(state.failover()) ->
                     Transition.of(new Requesting(Optional.empty(), 0, Set.of(failover.through())));
             case UplinkFailoverInput.Refused _ -> Transition.of(state);
         };
     }
 
-    private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenRerouted(Rerouted state, UplinkPolled poll, int failbackPolls) {
+    private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenRerouted(
+            Rerouted state, UplinkPolled poll, int failbackPolls) {
         var uplink = poll.uplink();
         boolean isHealthy = uplink.health() == Health.HEALTHY;
-        int idlePolls = isHealthy || !uplink.hasGuests() ? state.idlePolls() + (poll.periodic() ? 1 : 0) : 0;
+        int idlePolls =
+                isHealthy || !uplink.hasGuests()
+                        ? state.idlePolls() + (poll.periodic() ? 1 : 0)
+                        : 0;
         int unansweredPolls = state.unansweredPolls() + (poll.periodic() ? 1 : 0);
-        if (uplink.failoverBlocker().isPresent() || idlePolls >= failbackPolls || (isHealthy && unansweredPolls > MAX_UNANSWERED_POLLS)) {
-            return Transition.of(new Direct(), new RestoreGuestRoute(uplink.bridge()), new ReleaseUplink(state.failover()));
+        if (uplink.failoverBlocker().isPresent()
+                || idlePolls >= failbackPolls
+                || (isHealthy && unansweredPolls > MAX_UNANSWERED_POLLS)) {
+            return Transition.of(
+                    new Direct(),
+                    new RestoreGuestRoute(uplink.bridge()),
+                    new ReleaseUplink(state.failover()));
         }
         if (unansweredPolls > MAX_UNANSWERED_POLLS) {
-            return withCommand(requestFromNextServer(poll, Set.of(state.failover().through())), new ReleaseUplink(state.failover()));
+            return withCommand(
+                    requestFromNextServer(poll, Set.of(state.failover().through())),
+                    new ReleaseUplink(state.failover()));
         }
         var next = new Rerouted(state.failover(), unansweredPolls, idlePolls);
         return poll.periodic()
-                ? Transition.of(next, uplinkRequest(state.failover(), uplink), new RerouteGuests(state.failover()))
+                ? Transition.of(
+                        next,
+                        uplinkRequest(state.failover(), uplink),
+                        new RerouteGuests(state.failover()))
                 : Transition.of(next);
     }
 
@@ -150,14 +183,23 @@ public final class UplinkFailoverStateMachine {
      * Asks the next untried server to carry the traffic. The previous tunnel may still be in use,
      * so the guests' direct route is restored only when no candidate is left.
      */
-    private static Transition<UplinkFailoverState, UplinkFailoverCommand> requestFromNextServer(UplinkPolled poll, Set<ServerName> triedServers) {
-        var candidate = poll.candidates().stream().filter(other -> !triedServers.contains(other)).findFirst();
+    private static Transition<UplinkFailoverState, UplinkFailoverCommand> requestFromNextServer(
+            UplinkPolled poll, Set<ServerName> triedServers) {
+        var candidate =
+                poll.candidates().stream()
+                        .filter(other -> !triedServers.contains(other))
+                        .findFirst();
         if (candidate.isEmpty()) {
             return Transition.of(
-                    new Requesting(Optional.empty(), 0, triedServers), new RestoreGuestRoute(poll.uplink().bridge()));
+                    new Requesting(Optional.empty(), 0, triedServers),
+                    new RestoreGuestRoute(poll.uplink().bridge()));
         }
-        var failover = new UplinkFailover(poll.uplink().bridge(), poll.self(), candidate.get(), poll.nextTunnelId());
-        return Transition.of(new Requesting(Optional.of(failover), 0, triedServers), uplinkRequest(failover, poll.uplink()));
+        var failover =
+                new UplinkFailover(
+                        poll.uplink().bridge(), poll.self(), candidate.get(), poll.nextTunnelId());
+        return Transition.of(
+                new Requesting(Optional.of(failover), 0, triedServers),
+                uplinkRequest(failover, poll.uplink()));
     }
 
     /**
@@ -179,7 +221,8 @@ public final class UplinkFailoverStateMachine {
     }
 
     private static Transition<UplinkFailoverState, UplinkFailoverCommand> withCommand(
-            Transition<UplinkFailoverState, UplinkFailoverCommand> transition, UplinkFailoverCommand command) {
+            Transition<UplinkFailoverState, UplinkFailoverCommand> transition,
+            UplinkFailoverCommand command) {
         var commands = new ArrayList<>(transition.commands());
         commands.add(command);
         return new Transition<>(transition.state(), List.copyOf(commands));

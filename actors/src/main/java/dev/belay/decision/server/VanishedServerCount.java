@@ -9,14 +9,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * How many servers vanished at about the same time, from one node's point of view. If most servers
  * vanished together, the cause is probably a network failure, and none is fenced (safety.md 16).
+ *
  * @param vanished counts the lost server and the servers that vanished with it, even if they have
- * just returned
+ *     just returned
  * @param total the vanished servers plus those that still respond
  */
 public record VanishedServerCount(int vanished, int total) {
 
     /**
      * Counts the servers that vanished together with the given server.
+     *
      * @param livenessByServer this node's observations of all servers
      * @param now this node's monotonic time
      * @param window servers that vanish within this time of each other count as vanishing together
@@ -27,7 +29,10 @@ public record VanishedServerCount(int vanished, int total) {
             Map<ServerName, ServerState> states,
             Duration now,
             Duration window) {
-        var lostAt = Optional.ofNullable(livenessByServer.get(lostServer)).flatMap(ServerLiveness::unresponsiveSince).orElse(now);
+        var lostAt =
+                Optional.ofNullable(livenessByServer.get(lostServer))
+                        .flatMap(ServerLiveness::unresponsiveSince)
+                        .orElse(now);
         int vanished = 1;
         int responding = 0;
         for (var other : livenessByServer.entrySet()) {

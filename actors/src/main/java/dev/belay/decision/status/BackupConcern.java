@@ -22,15 +22,20 @@ final class BackupConcern {
     static Concern of(BackupPlan plan, Map<VmName, VmCondition> conditions) {
         var vm = plan.vm();
         var condition = Optional.ofNullable(conditions.get(vm));
-        var removeScheduleHint = "remove its backup schedule: belay vm backup %s --every never".formatted(vm);
+        var removeScheduleHint =
+                "remove its backup schedule: belay vm backup %s --every never".formatted(vm);
         if (condition.isEmpty()) {
-            return overdueConcern(plan, "The VM no longer exists.", "Restore it, or %s".formatted(removeScheduleHint));
+            return overdueConcern(
+                    plan,
+                    "The VM no longer exists.",
+                    "Restore it, or %s".formatted(removeScheduleHint));
         }
         if (!condition.get().isUp() && plan.lastFailure().isEmpty()) {
             return overdueConcern(
                     plan,
                     "The VM is not running, and no server can provide its disks.",
-                    "Find the cause with belay vm show %s, or %s".formatted(vm, removeScheduleHint));
+                    "Find the cause with belay vm show %s, or %s"
+                            .formatted(vm, removeScheduleHint));
         }
         return plan.lastFailure()
                 .map(attempt -> failureConcern(plan, attempt))
@@ -61,12 +66,18 @@ final class BackupConcern {
     }
 
     private static Concern concern(
-            BackupPlan plan, Optional<Instant> since, String title, String explanation, String remedy) {
+            BackupPlan plan,
+            Optional<Instant> since,
+            String title,
+            String explanation,
+            String remedy) {
         var latestBackupText =
                 plan.lastSuccess()
                         .map(attempt ->
                                 "The latest complete backup is from %s."
-                                        .formatted(attempt.startedAt().truncatedTo(ChronoUnit.SECONDS)))
+                                        .formatted(
+                                                attempt.startedAt()
+                                                        .truncatedTo(ChronoUnit.SECONDS)))
                         .orElse("This schedule has not produced a backup yet.");
         return new Concern(
                 "backup/" + plan.vm(),

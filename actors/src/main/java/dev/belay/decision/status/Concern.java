@@ -1,8 +1,8 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -10,13 +10,14 @@ import java.util.Optional;
 /**
  * A problem in the cluster, as shown to operators. There is one concern per root cause, not per
  * symptom.
+ *
  * @param id stays the same while the problem lasts, such as {@code server/alpha}
  * @param since when the problem began, if known
  * @param explanation the cause and what Belay is doing about it, in full sentences
  * @param remedy what the operator should do, or empty if no action is needed
  * @param downVms VMs that should run but are down, or may be, because of this problem
  * @param unprotectedVms running VMs that are not protected against another failure because of this
- * problem
+ *     problem
  */
 public record Concern(
         String id,
@@ -61,9 +62,18 @@ public record Concern(
     }
 
     /** Returns a problem that needs attention but affects no VM. */
-    public static Concern notice(String id, Kind kind, String title, String explanation, String remedy) {
+    public static Concern notice(
+            String id, Kind kind, String title, String explanation, String remedy) {
         return new Concern(
-                id, kind, Urgency.SOON, Optional.empty(), title, explanation, remedy, List.of(), List.of());
+                id,
+                kind,
+                Urgency.SOON,
+                Optional.empty(),
+                title,
+                explanation,
+                remedy,
+                List.of(),
+                List.of());
     }
 
     /** Returns the ID of the concern that a VM's disk copies differ. */

@@ -31,7 +31,8 @@ final class Concerns {
         var view = cluster.view();
         var impairedVms =
                 cluster.vms().stream()
-                        .filter(vm -> isImpaired(conditions.getOrDefault(name(vm), VmCondition.OFF)))
+                        .filter(vm ->
+                                isImpaired(conditions.getOrDefault(name(vm), VmCondition.OFF)))
                         .toList();
         var explainedVms = new HashSet<VmName>();
         var concerns = new ArrayList<Concern>();
@@ -40,7 +41,8 @@ final class Concerns {
             affectedVms.forEach(vm -> explainedVms.add(name(vm)));
             concerns.add(cause.toConcern(affectedVms, conditions, view));
         }
-        var unexplainedVms = impairedVms.stream().filter(vm -> !explainedVms.contains(name(vm))).toList();
+        var unexplainedVms =
+                impairedVms.stream().filter(vm -> !explainedVms.contains(name(vm))).toList();
         concerns.addAll(VmConcerns.of(unexplainedVms, conditions, view));
         cluster.failingBackups().forEach(plan -> concerns.add(BackupConcern.of(plan, conditions)));
         concerns.addAll(cluster.notices());
@@ -73,7 +75,10 @@ final class Concerns {
                                 Optional.of(period.at()),
                                 "Automatic failover is disarmed",
                                 "Disarmed until %s by %s: %s. Belay will not fence servers or restart their VMs elsewhere."
-                                        .formatted(period.until(), period.requestedBy(), period.reason()),
+                                        .formatted(
+                                                period.until(),
+                                                period.requestedBy(),
+                                                period.reason()),
                                 "When you are done, run: belay arm",
                                 ClusterView::asArmed,
                                 Optional.empty()))

@@ -8,13 +8,14 @@ import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.status.VmForecast.Outcome;
-import dev.belay.decision.vm.placement.UnreachablePairs;
-import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -26,12 +27,11 @@ import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
@@ -72,6 +72,7 @@ public final class FailureForecaster {
 
     /**
      * Returns the forecast for the failure of the given node.
+     *
      * @param at wall-clock time, which does not affect any decision
      */
     public static Forecast forecast(ObservedNode node, ObservedCluster cluster, Instant at) {
@@ -81,9 +82,11 @@ public final class FailureForecaster {
         }
         var quorumWarning = quorum.quorumLossWarning(node.name());
         if (quorumWarning.isPresent()) {
-            return Forecast.quorumLost(node.name(), quorumWarning.get(), pausedVmForecasts(cluster));
+            return Forecast.quorumLost(
+                    node.name(), quorumWarning.get(), pausedVmForecasts(cluster));
         }
-        return Forecast.of(node.name(), new FailureForecaster(node, cluster, at).forecastAffectedVms());
+        return Forecast.of(
+                node.name(), new FailureForecaster(node, cluster, at).forecastAffectedVms());
     }
 
     private static List<VmForecast> pausedVmForecasts(ObservedCluster cluster) {
@@ -195,7 +198,8 @@ public final class FailureForecaster {
                                                 .withReachable(false)
                                                 .withFencingSuspended(
                                                         state instanceof ServerState.Live live
-                                                                && live.fencingSuspension().isPresent())
+                                                                && live.fencingSuspension()
+                                                                        .isPresent())
                                                 .withFreeMiB(0)))
                 .orElse(cluster.view())
                 .with(Map.<VmName, ClusterView.Shortage>of())
@@ -207,10 +211,14 @@ public final class FailureForecaster {
         VmState next = vm;
         // The surviving member of a lockstep pair detects the failure first.
         if (vm instanceof Lockstep pair) {
-            var failedMember = isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
+            var failedMember =
+                    isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
             var survivor = failedMember.equals(pair.primary()) ? pair.secondary() : pair.primary();
             if (isResponding(survivor)) {
-                next = step(next, new VmInput.PeerLost(survivor, failedMember, "its server is down"));
+                next =
+                        step(
+                                next,
+                                new VmInput.PeerLost(survivor, failedMember, "its server is down"));
             }
         }
         for (var input : notificationsByVm.getOrDefault(name, List.of())) {
@@ -233,7 +241,9 @@ public final class FailureForecaster {
                         ? Outcome.STAYS_DOWN
                         : restarts
                                 ? Outcome.BOOTS
-                                : isOnFailedNode(RunRights.current(vm)) ? Outcome.TAKEN_OVER : Outcome.RUNS_ON;
+                                : isOnFailedNode(RunRights.current(vm))
+                                        ? Outcome.TAKEN_OVER
+                                        : Outcome.RUNS_ON;
         return new VmForecast(
                 name,
                 outcome,
@@ -242,13 +252,22 @@ public final class FailureForecaster {
                         ? Optional.of(pairing.candidate())
                         : Optional.empty(),
                 expectedRecoveryMs(outcome)
-                        .map(millis -> millis + (waitsForDependencies ? StartOrder.BOOT_TIME.toMillis() : 0)),
-                VmExplanation.of(next, simulatedView) + remarks(vm.vm().spec(), finalServer, restarts && waitsForDependencies));
+                        .map(millis ->
+                                millis
+                                        + (waitsForDependencies
+                                                ? StartOrder.BOOT_TIME.toMillis()
+                                                : 0)),
+                VmExplanation.of(next, simulatedView)
+                        + remarks(vm.vm().spec(), finalServer, restarts && waitsForDependencies));
     }
 
-    private String remarks(VmSpec spec, Optional<ServerName> finalServer, boolean waitsForDependencies) {
+    private String remarks(
+            VmSpec spec, Optional<ServerName> finalServer, boolean waitsForDependencies) {
         return (waitsForDependencies ? " It first waits for the VMs that start before it." : "")
-                + (finalServer.filter(server -> simulatedView.antiAffinityConflicts(spec, server) > 0).isPresent()
+                + (finalServer
+                                .filter(server ->
+                                        simulatedView.antiAffinityConflicts(spec, server) > 0)
+                                .isPresent()
                         ? " It shares that server with a VM that it should stay apart from, until you run belay spread."
                         : "");
     }
@@ -266,7 +285,10 @@ public final class FailureForecaster {
                                     target.incarnation(),
                                     placing.vm().epoch().next()));
             simulatedView =
-                    simulatedView.with(target.withFreeMemory(target.freeMiB() - placing.vm().spec().memoryMiB()))
+                    simulatedView
+                            .with(
+                                    target.withFreeMemory(
+                                            target.freeMiB() - placing.vm().spec().memoryMiB()))
                             .withBooting(placing.vm().spec().name(), target.name());
         }
         if (next instanceof Starting starting) {
@@ -303,9 +325,11 @@ public final class FailureForecaster {
 
     /**
      * Returns the duration of the cluster's longest unplanned failover to another server.
+     *
      * @param forLockstepVms true to consider only lockstep VMs, false to consider only other VMs
      */
-    private static Optional<Long> longestFailoverMs(ObservedCluster cluster, boolean forLockstepVms) {
+    private static Optional<Long> longestFailoverMs(
+            ObservedCluster cluster, boolean forLockstepVms) {
         return cluster.vms().stream()
                 .map(Present::vm)
                 .filter(vm -> (vm.spec().level() == ProtectionLevel.SYSTEM) == forLockstepVms)

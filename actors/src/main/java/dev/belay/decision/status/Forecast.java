@@ -1,20 +1,25 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.function.Predicate;
 
 /**
  * A prediction of what would happen if a node failed now.
+ *
  * @param shortSummary a few words, such as "all VMs pause"
  * @param explanation the basis of the prediction, in full sentences
  * @param vmForecasts the affected VMs, in the order in which they would be placed
  */
 public record Forecast(
-        ServerName server, @WireName("sentence") String summary, @WireName("inShort") String shortSummary, @WireName("why") String explanation, @WireName("fates") List<VmForecast> vmForecasts) {
+        ServerName server,
+        @WireName("sentence") String summary,
+        @WireName("inShort") String shortSummary,
+        @WireName("why") String explanation,
+        @WireName("fates") List<VmForecast> vmForecasts) {
     private static final String NO_DOWNTIME = "no VM downtime";
 
     public Forecast {
@@ -26,9 +31,13 @@ public record Forecast(
      * accounts for their capacity needs.
      */
     public Forecast restrictedTo(Predicate<VmName> isVisible) {
-        var visible = vmForecasts.stream().filter(forecast -> isVisible.test(forecast.vm())).toList();
-        boolean summaryDependsOnVms = !vmForecasts.isEmpty() && vmForecasts.getFirst().outcome() != Outcome.STANDS_STILL;
-        return summaryDependsOnVms ? of(server, visible) : new Forecast(server, summary, shortSummary, explanation, visible);
+        var visible =
+                vmForecasts.stream().filter(forecast -> isVisible.test(forecast.vm())).toList();
+        boolean summaryDependsOnVms =
+                !vmForecasts.isEmpty() && vmForecasts.getFirst().outcome() != Outcome.STANDS_STILL;
+        return summaryDependsOnVms
+                ? of(server, visible)
+                : new Forecast(server, summary, shortSummary, explanation, visible);
     }
 
     static Forecast alreadyDown(ServerName server, String explanation) {
@@ -36,7 +45,8 @@ public record Forecast(
                 server, server + " is already down", "already down", explanation, List.of());
     }
 
-    static Forecast quorumLost(ServerName server, String explanation, List<VmForecast> vmForecasts) {
+    static Forecast quorumLost(
+            ServerName server, String explanation, List<VmForecast> vmForecasts) {
         return new Forecast(
                 server,
                 "If %s fails now, all VMs pause".formatted(server),
@@ -72,10 +82,15 @@ public record Forecast(
         if (downCount > 0) {
             return Phrases.count(downCount, "VM") + (downCount == 1 ? " stays" : " stay") + " down";
         }
-        return restartCount == 0 ? NO_DOWNTIME : Phrases.count(restartCount, "VM") + " would restart";
+        return restartCount == 0
+                ? NO_DOWNTIME
+                : Phrases.count(restartCount, "VM") + " would restart";
     }
 
     private static List<VmName> vmsWithOutcome(Outcome outcome, List<VmForecast> vmForecasts) {
-        return vmForecasts.stream().filter(forecast -> forecast.outcome() == outcome).map(VmForecast::vm).toList();
+        return vmForecasts.stream()
+                .filter(forecast -> forecast.outcome() == outcome)
+                .map(VmForecast::vm)
+                .toList();
     }
 }

@@ -1,22 +1,27 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Component.Health;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 
 /**
  * The overall health of the cluster.
+ *
  * @param health {@code HEALTHY} if all VMs are running and protected and nothing needs attention,
- * {@code FAILED} if any VM is down, {@code UNKNOWN} if the reporting node may be isolated, and
- * otherwise {@code DEGRADED}
+ *     {@code FAILED} if any VM is down, {@code UNKNOWN} if the reporting node may be isolated, and
+ *     otherwise {@code DEGRADED}
  * @param summary a one-line description for users
  * @param scope the number of VMs and servers, as text
  */
 public record HealthSummary(
-        Health health, @WireName("sentence") String summary, String scope, @WireName("act") boolean needsAttention, List<Concern> concerns) {
+        Health health,
+        @WireName("sentence") String summary,
+        String scope,
+        @WireName("act") boolean needsAttention,
+        List<Concern> concerns) {
     public HealthSummary {
         concerns = List.copyOf(concerns);
     }
@@ -48,19 +53,29 @@ public record HealthSummary(
                         .filter(notice -> notice.kind() == Concern.Kind.DRILL)
                         .findFirst();
         return new HealthSummary(
-                overallHealth(cluster, downVms, unprotectedCount + stoppingVms.size() + drill.stream().count(), problemCount),
+                overallHealth(
+                        cluster,
+                        downVms,
+                        unprotectedCount + stoppingVms.size() + drill.stream().count(),
+                        problemCount),
                 !cluster.isCurrent()
                         ? "This node may be isolated and is showing the last known state"
                         : downVms.isEmpty()
                                 ? drill.map(Concern::title)
-                                        .orElseGet(() -> describeRunningVms(activeCount, unprotectedCount, problemCount, stoppingVms))
+                                        .orElseGet(() ->
+                                                describeRunningVms(
+                                                        activeCount,
+                                                        unprotectedCount,
+                                                        problemCount,
+                                                        stoppingVms))
                                 : describeDownVms(downVms, conditions.values()),
                 describeScope(cluster, activeCount + stoppingVms.size()),
                 problemCount > 0,
                 concerns);
     }
 
-    private static Health overallHealth(ObservedCluster cluster, List<VmName> downVms, long degradedCount, long problemCount) {
+    private static Health overallHealth(
+            ObservedCluster cluster, List<VmName> downVms, long degradedCount, long problemCount) {
         if (!cluster.isCurrent()) {
             return Health.UNKNOWN;
         }
@@ -70,18 +85,24 @@ public record HealthSummary(
         return degradedCount > 0 || problemCount > 0 ? Health.DEGRADED : Health.HEALTHY;
     }
 
-    private static String describeDownVms(List<VmName> downVms, Collection<VmCondition> conditions) {
+    private static String describeDownVms(
+            List<VmName> downVms, Collection<VmCondition> conditions) {
         var downConditions = conditions.stream().filter(VmCondition::isDown).distinct().toList();
         return "%s %s %s"
                 .formatted(
                         Phrases.list(downVms),
                         Phrases.isOrAre(downVms),
-                        VmConcerns.describe(downConditions.size() == 1 ? downConditions.getFirst() : VmCondition.DOWN));
+                        VmConcerns.describe(
+                                downConditions.size() == 1
+                                        ? downConditions.getFirst()
+                                        : VmCondition.DOWN));
     }
 
-    private static String describeRunningVms(long activeCount, long unprotectedCount, long problemCount, List<VmName> stoppingVms) {
+    private static String describeRunningVms(
+            long activeCount, long unprotectedCount, long problemCount, List<VmName> stoppingVms) {
         if (!stoppingVms.isEmpty() && unprotectedCount == 0) {
-            return "%s %s shutting down".formatted(Phrases.list(stoppingVms), Phrases.isOrAre(stoppingVms));
+            return "%s %s shutting down"
+                    .formatted(Phrases.list(stoppingVms), Phrases.isOrAre(stoppingVms));
         }
         if (activeCount == 0) {
             return "No VMs are set to run";
@@ -90,12 +111,17 @@ public record HealthSummary(
             return unprotectedCount == activeCount
                     ? "All VMs are running, but none is protected"
                     : "All VMs are running, but %s %s not protected"
-                            .formatted(Phrases.count(unprotectedCount, "VM"), unprotectedCount == 1 ? "is" : "are");
+                            .formatted(
+                                    Phrases.count(unprotectedCount, "VM"),
+                                    unprotectedCount == 1 ? "is" : "are");
         }
         return problemCount == 0
                 ? "All VMs are running and protected"
                 : "All VMs are running and protected, but %s attention"
-                        .formatted(problemCount == 1 ? "1 problem needs" : problemCount + " problems need");
+                        .formatted(
+                                problemCount == 1
+                                        ? "1 problem needs"
+                                        : problemCount + " problems need");
     }
 
     private static String describeScope(ObservedCluster cluster, long activeCount) {
@@ -105,6 +131,8 @@ public record HealthSummary(
                 .formatted(
                         Phrases.count(activeCount, "VM"),
                         Phrases.count(servers, "server"),
-                        stoppedCount == 0 ? "" : ", plus " + Phrases.count(stoppedCount, "stopped VM"));
+                        stoppedCount == 0
+                                ? ""
+                                : ", plus " + Phrases.count(stoppedCount, "stopped VM"));
     }
 }

@@ -37,7 +37,12 @@ final class NodeConcerns {
     }
 
     private void add(
-            Kind kind, String subject, Urgency urgency, String title, String explanation, String remedy) {
+            Kind kind,
+            String subject,
+            Urgency urgency,
+            String title,
+            String explanation,
+            String remedy) {
         causes.add(
                 new RootCause(
                         kind,
@@ -62,7 +67,8 @@ final class NodeConcerns {
                                 ? "The witness is not responding"
                                 : "Witness %s is not responding",
                         "Restart the witness or fix its network connection.",
-                        currentView -> currentView.with(currentView.votes().withResponding(name, true)));
+                        currentView ->
+                                currentView.with(currentView.votes().withResponding(name, true)));
             }
             return;
         }
@@ -74,7 +80,8 @@ final class NodeConcerns {
                             "Server %s is quarantined",
                             "Find out why the server keeps failing. Then release it from quarantine: belay server release "
                                     + name,
-                            currentView -> withServerChanged(currentView, ServerView::withoutQuarantine));
+                            currentView ->
+                                    withServerChanged(currentView, ServerView::withoutQuarantine));
             case MAINTENANCE ->
                     addStatusCause(
                             Urgency.NONE,
@@ -104,7 +111,8 @@ final class NodeConcerns {
                             "Server %s and its lockstep partner are unreachable",
                             "Bring either server back online.",
                             this::withNodeRecovered);
-            case FENCING -> addStatusCause(Urgency.NONE, "Server %s is down", "", this::withNodeRecovered);
+            case FENCING ->
+                    addStatusCause(Urgency.NONE, "Server %s is down", "", this::withNodeRecovered);
             case FENCED ->
                     addStatusCause(
                             Urgency.SOON,
@@ -132,7 +140,10 @@ final class NodeConcerns {
     }
 
     private void addStatusCause(
-            Urgency urgency, String titleTemplate, String remedy, UnaryOperator<ClusterView> simulateFix) {
+            Urgency urgency,
+            String titleTemplate,
+            String remedy,
+            UnaryOperator<ClusterView> simulateFix) {
         addStatusCause(Kind.SERVER, urgency, titleTemplate, remedy, simulateFix);
     }
 

@@ -10,12 +10,13 @@ import java.util.Map;
 
 /**
  * The whole cluster as one node sees it, for status reports.
+ *
  * @param view includes the quorum status and capacity shortages
  * @param isCurrent whether the node is in sync with the cluster. If not, this record holds the last
- * known state.
+ *     known state.
  * @param failingBackups the plans whose latest backup failed or is overdue
  * @param notices problems that affect no VM: failing alert channels, expiring tokens and
- * certificates
+ *     certificates
  */
 public record ObservedCluster(
         ClusterView view,

@@ -12,13 +12,14 @@ import java.util.Optional;
 
 /**
  * A cluster node's entry in a status report.
+ *
  * @param isServer false for a witness, which votes but runs no VMs
  * @param state the server's recorded lifecycle state
  * @param explanation describes the status in full sentences
  * @param cutOffFrom the peers whose link to this node fails in at least one direction, although
- * third nodes reach both ends
+ *     third nodes reach both ends
  * @param clockOffset how far the node's clock is ahead (negative if behind), or empty if that is
- * negligible
+ *     negligible
  * @param allowsAnonymousAccess whether the node's API requires no authentication
  * @param fenceAgentProblem why the node's fence agent is unusable, or empty if no problem is known
  * @param failedDrill the node's latest failover drill, if its result needs attention

@@ -1,18 +1,18 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -28,7 +28,8 @@ public final class RebalancePlanner {
     /** Each migration takes minutes, so a longer plan would be out of date before it finished. */
     public static final int MAX_MIGRATIONS = 50;
 
-    public record ProposedMigration(VmName vm, ServerName from, ServerName to, @WireName("why") String reason) {}
+    public record ProposedMigration(
+            VmName vm, ServerName from, ServerName to, @WireName("why") String reason) {}
 
     private final List<ProposedMigration> migrations = new ArrayList<>();
     private final Instant at;
@@ -39,7 +40,8 @@ public final class RebalancePlanner {
         this.at = at;
     }
 
-    public static List<ProposedMigration> propose(List<VmState.Present> vms, ClusterView view, Instant at) {
+    public static List<ProposedMigration> propose(
+            List<VmState.Present> vms, ClusterView view, Instant at) {
         var planner = new RebalancePlanner(view, at);
         var candidates =
                 vms.stream()
@@ -71,8 +73,11 @@ public final class RebalancePlanner {
         var from = RunRights.current(vm).map(RunRight::server).flatMap(view::server).orElseThrow();
         for (var to : ServerEligibility.rankServers(spec, view).toList()) {
             var reason = migrationReason(spec, from, to, balanceMemory);
-            if (reason.isPresent() && to.worstUnhealthyComponent(spec).isEmpty() && wouldAcceptMigration(vm, to.name())) {
-                migrations.add(new ProposedMigration(spec.name(), from.name(), to.name(), reason.get()));
+            if (reason.isPresent()
+                    && to.worstUnhealthyComponent(spec).isEmpty()
+                    && wouldAcceptMigration(vm, to.name())) {
+                migrations.add(
+                        new ProposedMigration(spec.name(), from.name(), to.name(), reason.get()));
                 boolean targetHasSecondary =
                         vm instanceof VmState.Lockstep pair
                                 && pair.secondary().server().equals(to.name());
@@ -87,8 +92,13 @@ public final class RebalancePlanner {
     }
 
     private Optional<String> migrationReason(
-            VmSpec spec, ClusterView.ServerView from, ClusterView.ServerView to, boolean balanceMemory) {
-        long conflictDelta = view.antiAffinityConflicts(spec, to.name()) - view.antiAffinityConflicts(spec, from.name());
+            VmSpec spec,
+            ClusterView.ServerView from,
+            ClusterView.ServerView to,
+            boolean balanceMemory) {
+        long conflictDelta =
+                view.antiAffinityConflicts(spec, to.name())
+                        - view.antiAffinityConflicts(spec, from.name());
         int rankDelta = preferenceRank(spec, to.name()) - preferenceRank(spec, from.name());
         if (conflictDelta != 0) {
             return Optional.of("it shares its server with a VM that it should stay apart from")
@@ -99,7 +109,8 @@ public final class RebalancePlanner {
         }
         // With a smaller difference, the migration would only reverse the imbalance.
         return Optional.of("that server has more free memory")
-                .filter(_ -> balanceMemory && to.freeMiB() - from.freeMiB() >= 2L * spec.memoryMiB());
+                .filter(_ ->
+                        balanceMemory && to.freeMiB() - from.freeMiB() >= 2L * spec.memoryMiB());
     }
 
     private static int preferenceRank(VmSpec spec, ServerName server) {
@@ -109,7 +120,8 @@ public final class RebalancePlanner {
     }
 
     private boolean wouldAcceptMigration(VmState.Present vm, ServerName to) {
-        return VmStateMachine.decide(vm, new VmDecisionContext(at, "spread", view), new VmInput.Migrate(to))
+        return VmStateMachine.decide(
+                        vm, new VmDecisionContext(at, "spread", view), new VmInput.Migrate(to))
                 instanceof Decision.Accepted;
     }
 
@@ -145,7 +157,8 @@ public final class RebalancePlanner {
                                 List.of()));
     }
 
-    private static boolean hasBetterServer(VmSpec spec, ServerName currentServer, ClusterView view) {
+    private static boolean hasBetterServer(
+            VmSpec spec, ServerName currentServer, ClusterView view) {
         long conflicts = view.antiAffinityConflicts(spec, currentServer);
         return conflicts > 0
                 && view.servers().stream()
@@ -153,6 +166,7 @@ public final class RebalancePlanner {
                                 other.acceptsWork()
                                         && other.maintenance().isEmpty()
                                         && spec.placement().allows(other.name())
-                                        && view.antiAffinityConflicts(spec, other.name()) < conflicts);
+                                        && view.antiAffinityConflicts(spec, other.name())
+                                                < conflicts);
     }
 }

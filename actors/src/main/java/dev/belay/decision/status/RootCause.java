@@ -3,15 +3,15 @@ package dev.belay.decision.status;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
@@ -27,6 +27,7 @@ import java.util.stream.Stream;
 /**
  * A problem in the cluster. It becomes a {@link Concern} once the affected VMs have been
  * determined.
+ *
  * @param subject identifies the problem among those of its kind
  * @param simulateFix returns the cluster view as it would be without the problem
  * @param lostServer the unavailable server, if that is the problem
@@ -45,6 +46,7 @@ record RootCause(
 
     /**
      * Returns the VMs that would benefit if this problem were fixed.
+     *
      * @param vms the VMs that are down or unprotected
      */
     List<Present> affectedVms(List<Present> vms, ClusterView view) {
@@ -61,8 +63,12 @@ record RootCause(
     private boolean wouldImprove(Present vm, ClusterView fixedView) {
         return VmCondition.of(vm, fixedView) == VmCondition.PROTECTED
                 || (vm instanceof Waiting
-                        && ServerEligibility.bestServerAllowingQuarantine(vm.vm(), fixedView, List.of()).isPresent())
-                || lostServer.filter(server -> needsSecondServer(vm) && isAllowedOn(vm, server)).isPresent();
+                        && ServerEligibility.bestServerAllowingQuarantine(
+                                        vm.vm(), fixedView, List.of())
+                                .isPresent())
+                || lostServer
+                        .filter(server -> needsSecondServer(vm) && isAllowedOn(vm, server))
+                        .isPresent();
     }
 
     private static boolean hasReplicaOn(Present vm, ServerName server) {
@@ -83,7 +89,8 @@ record RootCause(
         return vm.vm().spec().placement().allows(server);
     }
 
-    Concern toConcern(List<Present> affected, Map<VmName, VmCondition> conditions, ClusterView view) {
+    Concern toConcern(
+            List<Present> affected, Map<VmName, VmCondition> conditions, ClusterView view) {
         // Also explain why each stuck VM cannot start. That obstacle may be quicker to fix than the
         // root cause.
         var obstacles =
@@ -95,7 +102,8 @@ record RootCause(
                         .limit(MAX_EXPLAINED_VMS)
                         .map(vm ->
                                 " VM %s: %s"
-                                        .formatted(vm.vm().spec().name(), VmExplanation.of(vm, view)))
+                                        .formatted(
+                                                vm.vm().spec().name(), VmExplanation.of(vm, view)))
                         .collect(Collectors.joining());
         return new Concern(
                 kind.name().toLowerCase(java.util.Locale.ROOT) + "/" + subject,
@@ -113,13 +121,18 @@ record RootCause(
     private boolean isStuck(Present vm) {
         return (vm instanceof Waiting waiting && !waiting.refusals().isEmpty())
                 || (vm instanceof FailingOver failingOver
-                        && lostServer.filter(server ->
+                        && lostServer
+                                .filter(server ->
                                         failingOver.vm().isUpToDateOnlyOn(server)
-                                                || !failingOver.vm().terminatingReplicas().isEmpty())
+                                                || !failingOver
+                                                        .vm()
+                                                        .terminatingReplicas()
+                                                        .isEmpty())
                                 .isPresent());
     }
 
-    static List<VmName> vmNames(List<Present> vms, Map<VmName, VmCondition> conditions, boolean selectDown) {
+    static List<VmName> vmNames(
+            List<Present> vms, Map<VmName, VmCondition> conditions, boolean selectDown) {
         return vms.stream()
                 .map(vm -> vm.vm().spec().name())
                 .filter(vm -> conditions.getOrDefault(vm, VmCondition.OFF).isDown() == selectDown)

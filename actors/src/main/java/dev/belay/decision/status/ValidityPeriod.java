@@ -21,7 +21,9 @@ public record ValidityPeriod(Instant start, Instant end) {
     private static final Duration MAX_SHORT_LIVED_VALIDITY = Duration.ofDays(1);
 
     public Optional<Concern> tokenConcern(String name, Instant now) {
-        boolean needsAttention = end.isAfter(start.plus(MAX_SHORT_LIVED_VALIDITY)) && now.isBefore(end.plus(WARNING_PERIOD));
+        boolean needsAttention =
+                end.isAfter(start.plus(MAX_SHORT_LIVED_VALIDITY))
+                        && now.isBefore(end.plus(WARNING_PERIOD));
         return concern(
                 "token/" + name,
                 "API token " + name,
@@ -38,7 +40,8 @@ public record ValidityPeriod(Instant start, Instant end) {
                 "The TLS certificate of " + node,
                 true,
                 now,
-                "Browsers and API clients reject the certificate after %s.".formatted(displayedEnd()),
+                "Browsers and API clients reject the certificate after %s."
+                        .formatted(displayedEnd()),
                 remedy);
     }
 
@@ -47,11 +50,18 @@ public record ValidityPeriod(Instant start, Instant end) {
     }
 
     private Optional<Concern> concern(
-            String id, String subject, boolean needsAttention, Instant now, String explanation, String remedy) {
+            String id,
+            String subject,
+            boolean needsAttention,
+            Instant now,
+            String explanation,
+            String remedy) {
         var warningStart =
                 end.minus(
                         Collections.min(
-                                List.of(WARNING_PERIOD, Duration.between(start, end).dividedBy(4))));
+                                List.of(
+                                        WARNING_PERIOD,
+                                        Duration.between(start, end).dividedBy(4))));
         return now.isBefore(warningStart)
                 ? Optional.empty()
                 : Optional.of(

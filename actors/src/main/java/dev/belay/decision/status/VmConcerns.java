@@ -3,11 +3,11 @@ package dev.belay.decision.status;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
-import dev.belay.decision.vm.placement.StartReadiness;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmRecovery;
+import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -18,8 +18,8 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.VmName;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -39,7 +39,9 @@ final class VmConcerns {
             List<Present> vms, Map<VmName, VmCondition> conditions, ClusterView view) {
         var vmsByExplanation = new LinkedHashMap<String, List<Present>>();
         for (var vm : vms) {
-            vmsByExplanation.computeIfAbsent(VmExplanation.of(vm, view), _ -> new ArrayList<>()).add(vm);
+            vmsByExplanation
+                    .computeIfAbsent(VmExplanation.of(vm, view), _ -> new ArrayList<>())
+                    .add(vm);
         }
         return vmsByExplanation.entrySet().stream()
                 .map(entry -> concern(entry.getKey(), entry.getValue(), conditions))
@@ -57,7 +59,9 @@ final class VmConcerns {
                 Kind.VM,
                 urgency,
                 firstVm.vm().problem().map(Vm.Problem::since),
-                "%s %s %s".formatted(Phrases.list(names), Phrases.isOrAre(names), describe(condition)),
+                "%s %s %s"
+                        .formatted(
+                                Phrases.list(names), Phrases.isOrAre(names), describe(condition)),
                 explanation,
                 urgency == Urgency.NONE
                         ? ""
@@ -114,7 +118,8 @@ final class VmConcerns {
         var vm = state.vm();
         return switch (state) {
             case Waiting s -> s.refusals().isEmpty() ? Urgency.NONE : Urgency.NOW;
-            case BackingOff _ -> vm.failures() > VmRecovery.MAX_FAILURES_PER_SERVER ? Urgency.NOW : Urgency.NONE;
+            case BackingOff _ ->
+                    vm.failures() > VmRecovery.MAX_FAILURES_PER_SERVER ? Urgency.NOW : Urgency.NONE;
             case Placing _,
                     Starting _,
                     Stopping _,
@@ -126,7 +131,8 @@ final class VmConcerns {
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
             // A local disk rules out failover, so the user has chosen to leave this VM unprotected.
             case Running _ when vm.spec().isPinned() && vm.problem().isEmpty() -> Urgency.NONE;
-            case Running _ when vm.needsSecondServer() && vm.secondarySearch().refusals().isEmpty() ->
+            case Running _
+                    when vm.needsSecondServer() && vm.secondarySearch().refusals().isEmpty() ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
             case Running _, Lockstep _ when vm.isGrowing() && vm.problem().isEmpty() ->
                     Urgency.NONE;

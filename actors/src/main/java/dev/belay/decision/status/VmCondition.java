@@ -1,9 +1,9 @@
 package dev.belay.decision.status;
 
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -14,8 +14,8 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 
 /** A VM's overall status, shared by the web UI, the command line and the metrics. */
 public enum VmCondition {
@@ -47,10 +47,15 @@ public enum VmCondition {
             case Stopping s when !s.kill() -> REBOOTING;
             case Stopped _, Waiting _, Stopping _, FailingOver _, BackingOff _ -> DOWN;
             // The VM runs on two servers, and one reachable server is enough.
-            case Lockstep s -> UnreachablePairs.isUnreachable(s, view) ? PERHAPS_DOWN : fromProtection(s, view);
+            case Lockstep s ->
+                    UnreachablePairs.isUnreachable(s, view)
+                            ? PERHAPS_DOWN
+                            : fromProtection(s, view);
             case GoingSolo s -> fromProtection(s, view);
             case Running _, Pairing _, Syncing _ ->
-                    VmExplanation.isStatusStale(state, view) ? PERHAPS_DOWN : fromProtection(state, view);
+                    VmExplanation.isStatusStale(state, view)
+                            ? PERHAPS_DOWN
+                            : fromProtection(state, view);
         };
     }
 

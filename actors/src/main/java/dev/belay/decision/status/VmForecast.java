@@ -1,17 +1,18 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.Optional;
 
 /**
  * The predicted outcome for one VM if a given node failed now.
+ *
  * @param server the server that would run the VM afterward, if any
  * @param secondCopyServer the best server for the VM's next disk mirror or lockstep secondary, if
- * any
+ *     any
  * @param recoveryMs the longest time that such a failover has taken in this cluster. Empty if there
- * has been no such failover, or if the VM would not be interrupted
+ *     has been no such failover, or if the VM would not be interrupted
  * @param explanation a user-facing description of the VM's resulting state
  */
 public record VmForecast(

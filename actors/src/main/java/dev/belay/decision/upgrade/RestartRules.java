@@ -27,7 +27,9 @@ public final class RestartRules {
         return refuseIf(
                 !downNodes.isEmpty(),
                 "Nothing was changed: %s %s down. All other nodes must be up while the local node restarts."
-                        .formatted(String.join(" and ", downNodes), downNodes.size() == 1 ? "is" : "are"),
+                        .formatted(
+                                String.join(" and ", downNodes),
+                                downNodes.size() == 1 ? "is" : "are"),
                 "Bring all nodes back first. To check: belay server list");
     }
 
@@ -36,7 +38,8 @@ public final class RestartRules {
      * never be updated.
      */
     public static Optional<Refusal> checkQuorum(List<Node> nodes, String self) {
-        boolean neededForQuorum = nodes.stream().anyMatch(node -> node.name().equals(self) && node.neededForQuorum());
+        boolean neededForQuorum =
+                nodes.stream().anyMatch(node -> node.name().equals(self) && node.neededForQuorum());
         return refuseIf(
                 neededForQuorum && voters(nodes).stream().anyMatch(voter -> !voter.equals(self)),
                 "Nothing was changed: without %s, the cluster would lose quorum and pause all VMs."

@@ -3,9 +3,10 @@ package dev.belay.model.spec;
 /**
  * The libvirt domain of an adopted VM. libvirt launches such a VM, but Belay decides where and when
  * it runs.
+ *
  * @param domain the domain's name in libvirt
  * @param definition the domain's XML. It may contain passwords, so it must not appear in the API or
- * in logs
+ *     in logs
  * @param flashBytes the size of the UEFI variable store, or 0 if there is none
  */
 public record AdoptedDomain(

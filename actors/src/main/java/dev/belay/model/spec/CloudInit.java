@@ -6,6 +6,7 @@ import java.util.Optional;
 
 /**
  * The configuration that cloud-init applies at a guest's first boot.
+ *
  * @param hostname defaults to the VM's name
  * @param sshKeys the authorized keys, each in the format of a {@code .pub} file
  * @param userData a cloud-config document or a script

@@ -27,7 +27,9 @@ public final class CpuFlags {
             List.of("pdpe1gb", "rdrand", "rdseed", "rdtscp", "sha-ni", "smap", "smep");
 
     public static final List<String> ALL =
-            Stream.of(INTEL_MITIGATIONS, AMD_MITIGATIONS, HYPER_V, OPT_IN).flatMap(List::stream).toList();
+            Stream.of(INTEL_MITIGATIONS, AMD_MITIGATIONS, HYPER_V, OPT_IN)
+                    .flatMap(List::stream)
+                    .toList();
 
     private CpuFlags() {}
 

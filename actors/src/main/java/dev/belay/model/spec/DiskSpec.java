@@ -4,18 +4,19 @@ import java.util.Optional;
 
 /**
  * The specification of a VM's disk.
+ *
  * @param name unique within the VM; consists of letters, digits and '-'
  * @param path the absolute path of the disk file (SHARED, LOCAL) or of the optional base image
- * (EPHEMERAL, MIRRORED). A base image may also be a {@code ClusterImage#reference}
+ *     (EPHEMERAL, MIRRORED). A base image may also be a {@code ClusterImage#reference}
  * @param format the format of the file at {@code path}: {@code raw} or {@code qcow2}. It may be
- * empty in a request until a server has inspected the file, and is fixed once the VM exists
+ *     empty in a request until a server has inspected the file, and is fixed once the VM exists
  * @param sizeMiB the minimum size of an EPHEMERAL or MIRRORED disk, or 0 for the size of the image
- * or file
+ *     or file
  * @param readOnly whether writes are forbidden, so that several VMs can share the disk; SHARED and
- * LOCAL only
+ *     LOCAL only
  * @param fastPath whether QEMU opens the local file itself, bypassing the storage daemon
  * @param preallocate if true, TRIM frees no space, and each copy of a MIRRORED disk reserves its
- * full size
+ *     full size
  */
 public record DiskSpec(
         String name,
@@ -108,7 +109,8 @@ public record DiskSpec(
     }
 
     public DiskSpec withFormat(String newFormat) {
-        return new DiskSpec(name, kind, path, newFormat, sizeMiB, readOnly, bus, fastPath, preallocate);
+        return new DiskSpec(
+                name, kind, path, newFormat, sizeMiB, readOnly, bus, fastPath, preallocate);
     }
 
     public DiskSpec withPath(String newPath) {
@@ -125,7 +127,8 @@ public record DiskSpec(
     }
 
     public DiskSpec withSizeMiB(int newSizeMiB) {
-        return new DiskSpec(name, kind, path, format, newSizeMiB, readOnly, bus, fastPath, preallocate);
+        return new DiskSpec(
+                name, kind, path, format, newSizeMiB, readOnly, bus, fastPath, preallocate);
     }
 
     public DiskSpec withoutPath() {

@@ -9,8 +9,9 @@ import java.util.stream.Stream;
  * Virtual hardware that is chosen when a VM is created. In a request, an empty value leaves the
  * choice to Belay, and a string may be {@link #AUTO} or {@link #NONE}. In a stored VM, an empty
  * value means that the VM does not have that feature.
+ *
  * @param cpu a {@link CpuLevel}, {@code host} or a QEMU model; if empty, the server's setting
- * applies
+ *     applies
  * @param uuid the SMBIOS UUID, to which software licenses are tied
  * @param rng whether the guest has a random number device
  * @param tpm whether the guest has a TPM 2.0. See {@link VmSpec#withResolvedHardware}
@@ -48,7 +49,9 @@ public record Hardware(
 
     /** Returns a copy with the given CPU flags and the flags that they depend on. */
     public Hardware withFlags(List<String> flags) {
-        return withCpuFlags(Optional.of(CpuFlags.withDependencies(flags)).filter(allFlags -> !allFlags.isEmpty()));
+        return withCpuFlags(
+                Optional.of(CpuFlags.withDependencies(flags))
+                        .filter(allFlags -> !allFlags.isEmpty()));
     }
 
     public boolean hasRng() {
@@ -61,6 +64,7 @@ public record Hardware(
 
     /**
      * Returns the hardware to store for this request.
+     *
      * @param base supplies the values that the request omits
      * @param generated supplies a value if the request says {@link #AUTO} and {@code base} has none
      */
@@ -110,7 +114,9 @@ public record Hardware(
     }
 
     private static Optional<String> resolveValue(
-            Optional<String> requested, Optional<String> valueIfAuto, Optional<String> valueIfOmitted) {
+            Optional<String> requested,
+            Optional<String> valueIfAuto,
+            Optional<String> valueIfOmitted) {
         if (requested.isEmpty()) {
             return valueIfOmitted;
         }

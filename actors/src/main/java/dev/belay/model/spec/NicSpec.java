@@ -4,10 +4,11 @@ import java.util.Optional;
 
 /**
  * The specification of a VM's NIC.
+ *
  * @param bridge the host bridge to which the NIC's tap device is attached
  * @param mac for example {@code 52:54:00:12:34:56}; empty in a request that lets Belay choose
  * @param address the guest's IP address as entered by the user; Belay displays it but does not
- * configure it
+ *     configure it
  * @param vhost whether the kernel's vhost-net, rather than QEMU, forwards the packets
  * @param vlan the VLAN ID with which the server tags the frames; the guest sees no tags
  * @param ipv6 how IPv6 traffic is handled while the VM runs on two servers in lockstep

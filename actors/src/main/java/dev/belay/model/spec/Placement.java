@@ -6,6 +6,7 @@ import java.util.Optional;
 
 /**
  * Constraints and preferences for choosing a VM's server.
+ *
  * @param only the allowed servers; if empty, all servers are allowed
  * @param prefer the servers to choose first
  * @param avoid the servers to choose last

@@ -2,6 +2,7 @@ package dev.belay.model.spec;
 
 /**
  * A VM's shutdown settings.
+ *
  * @param onPowerOff what to do when the guest powers itself off
  * @param seconds how long to wait after a shutdown request before killing the guest
  */

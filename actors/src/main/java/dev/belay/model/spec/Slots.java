@@ -33,6 +33,7 @@ public final class Slots {
 
     /**
      * A device that occupies a slot.
+     *
      * @param listName the VM spec's list for this kind of device: "disks", "cdroms" or "nics"
      * @param index the device's position in that list
      * @param id the device's name or MAC address
@@ -60,7 +61,11 @@ public final class Slots {
         var disk = spec.disks().get(index);
         var bus = Bus.of(disk.bus());
         return new Device(
-                "disks", index, disk.name(), bus, bus == Bus.SATA ? countSataDisks(spec, index) : index);
+                "disks",
+                index,
+                disk.name(),
+                bus,
+                bus == Bus.SATA ? countSataDisks(spec, index) : index);
     }
 
     public static Device cdrom(VmSpec spec, int index) {

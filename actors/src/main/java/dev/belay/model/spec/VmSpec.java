@@ -1,7 +1,7 @@
 package dev.belay.model.spec;
 
-import dev.belay.model.WireName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.List;
 import java.util.Map;
@@ -17,24 +17,26 @@ import java.util.stream.Stream;
  * <p>Add any new record component at the end, and give it a default in {@link #of}. VMs that
  * predate the component get that default, so it must never change. See docs/developer/recipes.md
  * for the remaining steps.
+ *
  * @param priority 0 to 1000; higher priorities are placed first when capacity is short
  * @param latencyBudgetMillis the longest time that the guest's packets may wait for the next
- * lockstep checkpoint; if empty, the servers' setting applies
+ *     lockstep checkpoint; if empty, the servers' setting applies
  * @param guestAgent whether the VM has a channel to the guest agent
  * @param screen whether the guest has a graphics card, a keyboard and a mouse. A request may leave
- * it empty; a stored VM with an empty value predates this setting
+ *     it empty; a stored VM with an empty value predates this setting
  * @param guestOs determines the clock and CPU settings
  * @param firmware UEFI needs a different machine type and keeps its variables in guest memory, so
- * they survive a lockstep failover but not a cold start. With Secure Boot they are stored on a disk
+ *     they survive a lockstep failover but not a cold start. With Secure Boot they are stored on a
+ *     disk
  * @param cloudInit the configuration for the guest's first boot
  * @param secureBoot2023 whether each start adds Microsoft's 2023 certificates if they are missing.
- * New VMs already have them
+ *     New VMs already have them
  * @param vapic whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. With
- * KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty, the
- * VM predates this setting and has the ROM
+ *     KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty,
+ *     the VM predates this setting and has the ROM
  * @param after the VMs that should be up before this VM boots
  * @param adopted present if libvirt launches the VM, in which case the domain definition determines
- * the virtual hardware
+ *     the virtual hardware
  * @param slots see {@link Slots}. In a request, the slots that the user chose
  * @param bootOrder names of disks and CD drives; see {@link BootOrder}
  * @param bootOnce the CD drive to boot from, for the next start only
@@ -157,14 +159,16 @@ public record VmSpec(
      * changes the setting.
      */
     public VmSpec withDefaultVapicOf(VmSpec existing) {
-        return withVapic(vapic.filter(requested -> requested != existing.hasVapic()).or(existing::vapic));
+        return withVapic(
+                vapic.filter(requested -> requested != existing.hasVapic()).or(existing::vapic));
     }
 
     /** Sets the hardware, and adds or removes the disk that stores the TPM's state. */
     public VmSpec withResolvedHardware(Hardware resolved) {
         var keptDisks = disks.stream().filter(disk -> resolved.hasTpm() || !disk.isTpm());
         var addedDisks =
-                Stream.of(DiskSpec.TPM_STATE).filter(_ -> resolved.hasTpm() && tpmDiskIndex().isEmpty());
+                Stream.of(DiskSpec.TPM_STATE)
+                        .filter(_ -> resolved.hasTpm() && tpmDiskIndex().isEmpty());
         return withHardware(resolved).withDisks(Stream.concat(keptDisks, addedDisks).toList());
     }
 

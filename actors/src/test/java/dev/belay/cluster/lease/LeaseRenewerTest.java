@@ -18,7 +18,8 @@ class LeaseRenewerTest {
     private static final Incarnation INCARNATION = new Incarnation(3);
 
     private final AtomicInteger requestCount = new AtomicInteger();
-    private final CopyOnWriteArrayList<Incarnation> fencedIncarnations = new CopyOnWriteArrayList<>();
+    private final CopyOnWriteArrayList<Incarnation> fencedIncarnations =
+            new CopyOnWriteArrayList<>();
     private final CopyOnWriteArrayList<Long> grantedDeadlines = new CopyOnWriteArrayList<>();
     private volatile CompletionStage<Verdict> reply = new CompletableFuture<>();
 

@@ -1,10 +1,10 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.NodeDirectory;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.model.Incarnation;
@@ -27,7 +27,9 @@ class ApiExposureTrackerTest {
                 LivenessPort.open(
                         "127.0.0.1",
                         0,
-                        () -> new LivenessPort.StatusReply(BRAVO.name(), "run", new Incarnation(1), 0),
+                        () ->
+                                new LivenessPort.StatusReply(
+                                        BRAVO.name(), "run", new Incarnation(1), 0),
                         new DisarmCountdown())) {
             var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
             var tracker = new ApiExposureTracker(directory, bravo.port(), true);

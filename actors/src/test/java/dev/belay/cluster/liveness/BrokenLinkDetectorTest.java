@@ -15,12 +15,15 @@ class BrokenLinkDetectorTest {
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final ServerName CHARLIE = new ServerName("charlie");
     private static final Set<ServerName> ALL_NODES = Set.of(ALPHA, BRAVO, CHARLIE);
-    private static final Map<ServerName, Set<ServerName>> BROKEN_LINK = Map.of(BRAVO, Set.of(CHARLIE));
+    private static final Map<ServerName, Set<ServerName>> BROKEN_LINK =
+            Map.of(BRAVO, Set.of(CHARLIE));
 
     private final BrokenLinkDetector detector = new BrokenLinkDetector();
 
     private Map<ServerName, List<ServerName>> updateAt(
-            int seconds, Map<ServerName, Set<ServerName>> unreachableByObserver, Set<ServerName> reachable) {
+            int seconds,
+            Map<ServerName, Set<ServerName>> unreachableByObserver,
+            Set<ServerName> reachable) {
         return detector.update(unreachableByObserver, reachable, Duration.ofSeconds(seconds));
     }
 
@@ -30,7 +33,9 @@ class BrokenLinkDetectorTest {
         assertThat(updateAt(6, BROKEN_LINK, ALL_NODES))
                 .isEqualTo(Map.of(BRAVO, List.of(CHARLIE), CHARLIE, List.of(BRAVO)));
         assertThat(updateAt(7, Map.of(), ALL_NODES)).isEmpty();
-        assertThat(updateAt(8, BROKEN_LINK, ALL_NODES)).as("a new failure is not reported until it has persisted").isEmpty();
+        assertThat(updateAt(8, BROKEN_LINK, ALL_NODES))
+                .as("a new failure is not reported until it has persisted")
+                .isEmpty();
     }
 
     @Test

@@ -1,14 +1,14 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.NodeDirectory;
-import dev.belay.cluster.version.ClusterVersion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.cluster.lease.LeaseAuthority.Verdict;
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.lease.LeaseAuthority.Verdict;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.server.ServerLiveness.ConnectResult;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -89,7 +89,8 @@ class LivenessPortTest {
         var stopProbe = startProbe(clusterPort, nodePort, replicaPort);
         try {
             awaitResult(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
-            assertThat(results).containsOnly(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
+            assertThat(results)
+                    .containsOnly(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
         } finally {
             stopProbe.run();
         }
@@ -224,7 +225,8 @@ class LivenessPortTest {
         try (var lifeline = open(ALPHA, 0);
                 var client = new Socket("127.0.0.1", lifeline.port())) {
             client.getOutputStream().write((request + "\n").getBytes(LivenessPort.ASCII));
-            assertThat(LivenessPort.readLine(LivenessPort.reader(client))).startsWith("belay/1 " + reply);
+            assertThat(LivenessPort.readLine(LivenessPort.reader(client)))
+                    .startsWith("belay/1 " + reply);
         }
     }
 
@@ -243,7 +245,8 @@ class LivenessPortTest {
                 awaitResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
                 assertThat(notifiedUids).isEmpty();
                 removedUid = Optional.of(Long.MIN_VALUE);
-                await().atMost(20, TimeUnit.SECONDS).until(() -> notifiedUids.contains(Long.MIN_VALUE));
+                await().atMost(20, TimeUnit.SECONDS)
+                        .until(() -> notifiedUids.contains(Long.MIN_VALUE));
                 awaitResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
                 removedUid = Optional.empty();
                 awaitResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
@@ -270,7 +273,8 @@ class LivenessPortTest {
                 .ignoreExceptions()
                 .until(
                         () ->
-                                authority.renew(ALPHA, INCARNATION)
+                                authority
+                                        .renew(ALPHA, INCARNATION)
                                         .toCompletableFuture()
                                         .get(20, TimeUnit.SECONDS),
                         Objects::nonNull);
@@ -291,7 +295,8 @@ class LivenessPortTest {
                                     : Verdict.UNKNOWN));
             assertThat(awaitVerdict(authority)).isEqualTo(Verdict.GRANTED);
 
-            livenessPort.setLeaseAuthority((_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
+            livenessPort.setLeaseAuthority(
+                    (_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
             assertThat(awaitVerdict(authority)).isEqualTo(Verdict.FENCED);
         }
     }
@@ -301,7 +306,10 @@ class LivenessPortTest {
         try (var livenessPort = open(BRAVO, 0)) {
             livenessPort.setLeaseAuthority(
                     (_, _) -> CompletableFuture.failedFuture(new IOException("no quorum")));
-            assertThat(leaseAuthorityOfAlpha(livenessPort.port()).renew(ALPHA, INCARNATION).toCompletableFuture())
+            assertThat(
+                            leaseAuthorityOfAlpha(livenessPort.port())
+                                    .renew(ALPHA, INCARNATION)
+                                    .toCompletableFuture())
                     .failsWithin(Duration.ofSeconds(20));
         }
     }
@@ -313,9 +321,11 @@ class LivenessPortTest {
     @Test
     void fallsBackToPeersWhenLocalJournalStopsResponding() throws Exception {
         try (var livenessPort = open(BRAVO, 0)) {
-            livenessPort.setLeaseAuthority((_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
+            livenessPort.setLeaseAuthority(
+                    (_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
             var authority = leaseAuthorityOfAlpha(livenessPort.port());
-            authority.setLocalAuthority((_, _) -> CompletableFuture.completedFuture(Verdict.GRANTED));
+            authority.setLocalAuthority(
+                    (_, _) -> CompletableFuture.completedFuture(Verdict.GRANTED));
             awaitVerdict(authority);
 
             authority.setLocalAuthority((_, _) -> new CompletableFuture<>());
@@ -323,7 +333,8 @@ class LivenessPortTest {
                     .ignoreExceptions()
                     .until(
                             () ->
-                                    authority.renew(ALPHA, INCARNATION)
+                                    authority
+                                            .renew(ALPHA, INCARNATION)
                                             .toCompletableFuture()
                                             .get(1, TimeUnit.SECONDS),
                             Verdict.FENCED::equals);
@@ -333,7 +344,8 @@ class LivenessPortTest {
     @Test
     void stopsUsingPeersOnceLocalJournalResponds() throws Exception {
         try (var livenessPort = open(BRAVO, 0)) {
-            livenessPort.setLeaseAuthority((_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
+            livenessPort.setLeaseAuthority(
+                    (_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
             var authority = leaseAuthorityOfAlpha(livenessPort.port());
             var localReply = new CompletableFuture<Verdict>();
             authority.setLocalAuthority((_, _) -> localReply);

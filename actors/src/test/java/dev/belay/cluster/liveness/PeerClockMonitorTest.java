@@ -1,10 +1,10 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.NodeDirectory;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.model.Incarnation;
@@ -30,7 +30,8 @@ class PeerClockMonitorTest {
     private final DisarmCountdown localCountdown = new DisarmCountdown();
 
     private PeerClockMonitor newMonitor(int port) {
-        return new PeerClockMonitor(new NodeDirectory(BRAVO.name(), List.of(BRAVO)), port, localCountdown);
+        return new PeerClockMonitor(
+                new NodeDirectory(BRAVO.name(), List.of(BRAVO)), port, localCountdown);
     }
 
     @Test
@@ -48,7 +49,8 @@ class PeerClockMonitorTest {
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
                         monitor.poll(BRAVO);
-                        return localCountdown.remainingTime(3).isPresent() && monitor.clockSkew(BRAVO.name()).isEmpty();
+                        return localCountdown.remainingTime(3).isPresent()
+                                && monitor.clockSkew(BRAVO.name()).isEmpty();
                     });
 
             assertThat(localCountdown.remainingTime(3).orElseThrow())
@@ -112,7 +114,8 @@ class PeerClockMonitorTest {
                             .write(
                                     "belay/1 time %d 0 0\n"
                                             .formatted(
-                                                    System.currentTimeMillis() + clockOffset.toMillis())
+                                                    System.currentTimeMillis()
+                                                            + clockOffset.toMillis())
                                             .getBytes(StandardCharsets.US_ASCII));
                 } catch (IOException _) {
                     // The test has finished, or the client has timed out.

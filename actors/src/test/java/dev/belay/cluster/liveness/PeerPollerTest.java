@@ -1,10 +1,10 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.NodeDirectory;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.liveness.PeerPoller.EvictionPolicy;

@@ -1,13 +1,13 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.NodeDirectory;
-import dev.belay.cluster.version.QemuBuilds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
@@ -28,7 +28,8 @@ class PeerQemuBuildsPollerTest {
     private static final RunRight WEB_ON_BRAVO =
             new RunRight(new VmName("web"), new Epoch(7), BRAVO.name(), new Incarnation(1));
 
-    private record FakeQemuBuilds(List<String> usableBuilds, Set<String> runningBuilds) implements QemuBuilds {
+    private record FakeQemuBuilds(List<String> usableBuilds, Set<String> runningBuilds)
+            implements QemuBuilds {
         @Override
         public boolean isNeeded(String build) {
             return runningBuilds.contains(build);
@@ -36,7 +37,9 @@ class PeerQemuBuildsPollerTest {
 
         @Override
         public Optional<String> buildOf(VmName vm, Epoch epoch) {
-            return runningBuilds.stream().filter(_ -> epoch.equals(WEB_ON_BRAVO.epoch())).findFirst();
+            return runningBuilds.stream()
+                    .filter(_ -> epoch.equals(WEB_ON_BRAVO.epoch()))
+                    .findFirst();
         }
 
         @Override
@@ -51,16 +54,23 @@ class PeerQemuBuildsPollerTest {
                 LivenessPort.open(
                         "127.0.0.1",
                         0,
-                        () -> new LivenessPort.StatusReply(BRAVO.name(), "run", new Incarnation(1), 0),
+                        () ->
+                                new LivenessPort.StatusReply(
+                                        BRAVO.name(), "run", new Incarnation(1), 0),
                         new DisarmCountdown())) {
             var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
             var poller = new PeerQemuBuildsPoller(directory, bravo.port());
 
             poller.poll(BRAVO);
-            assertThat(poller.isUsableOnAll("11.2.0-c")).as("no peer has reported its builds yet").isTrue();
-            assertThat(poller.buildOf(WEB_ON_BRAVO)).as("bravo does not report builds yet").isEmpty();
+            assertThat(poller.isUsableOnAll("11.2.0-c"))
+                    .as("no peer has reported its builds yet")
+                    .isTrue();
+            assertThat(poller.buildOf(WEB_ON_BRAVO))
+                    .as("bravo does not report builds yet")
+                    .isEmpty();
 
-            bravo.setQemuBuilds(new FakeQemuBuilds(List.of("11.1.4-b", "11.1.3-a"), Set.of("11.1.3-a")));
+            bravo.setQemuBuilds(
+                    new FakeQemuBuilds(List.of("11.1.4-b", "11.1.3-a"), Set.of("11.1.3-a")));
             // Poll repeatedly, because a single poll may time out on a busy machine.
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
@@ -96,7 +106,9 @@ class PeerQemuBuildsPollerTest {
                 LivenessPort.open(
                         "127.0.0.1",
                         0,
-                        () -> new LivenessPort.StatusReply(BRAVO.name(), "run", new Incarnation(1), 0),
+                        () ->
+                                new LivenessPort.StatusReply(
+                                        BRAVO.name(), "run", new Incarnation(1), 0),
                         new DisarmCountdown())) {
             var poller =
                     new PeerQemuBuildsPoller(

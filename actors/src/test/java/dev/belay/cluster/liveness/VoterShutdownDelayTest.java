@@ -1,12 +1,12 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.NodeDirectory;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.cluster.liveness.VoterShutdownDelay.DelayReason;
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.liveness.VoterShutdownDelay.DelayReason;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.io.IOException;

@@ -16,7 +16,8 @@ class VersionUpgradeTimerTest {
     private static final BuildVersion NEW_BUILD = new BuildVersion("0.3", 2);
     private static final Duration UPGRADE_DELAY = Duration.ofMinutes(10);
 
-    private static VersionUpgradeTimer update(VersionUpgradeTimer timer, Map<ServerName, BuildVersion> builds, long minute) {
+    private static VersionUpgradeTimer update(
+            VersionUpgradeTimer timer, Map<ServerName, BuildVersion> builds, long minute) {
         return timer.update(1, NODES, builds, Duration.ofMinutes(minute));
     }
 
@@ -36,8 +37,16 @@ class VersionUpgradeTimerTest {
     @Test
     void delayRestartsWhenNodeIsDowngradedOrAbsent() {
         var allUpgraded = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
-        for (var notAllUpgraded : List.of(Map.of(ALPHA, NEW_BUILD, BRAVO, OLD_BUILD), Map.of(ALPHA, NEW_BUILD))) {
-            var timer = update(update(update(VersionUpgradeTimer.NOT_STARTED, allUpgraded, 1), notAllUpgraded, 5), allUpgraded, 6);
+        for (var notAllUpgraded :
+                List.of(Map.of(ALPHA, NEW_BUILD, BRAVO, OLD_BUILD), Map.of(ALPHA, NEW_BUILD))) {
+            var timer =
+                    update(
+                            update(
+                                    update(VersionUpgradeTimer.NOT_STARTED, allUpgraded, 1),
+                                    notAllUpgraded,
+                                    5),
+                            allUpgraded,
+                            6);
 
             assertThat(isDue(timer, 15)).isFalse();
             assertThat(isDue(timer, 16)).isTrue();
@@ -48,7 +57,8 @@ class VersionUpgradeTimerTest {
     void targetsNewestVersionThatAllNodesSupport() {
         var futureBuild = new BuildVersion("9.0", ClusterVersion.NEWEST + 1);
 
-        assertThat(VersionUpgradeTimer.targetVersion(List.of(NEW_BUILD, BuildVersion.current()))).isEqualTo(2);
+        assertThat(VersionUpgradeTimer.targetVersion(List.of(NEW_BUILD, BuildVersion.current())))
+                .isEqualTo(2);
         assertThat(VersionUpgradeTimer.targetVersion(List.of(BuildVersion.current(), futureBuild)))
                 .isEqualTo(ClusterVersion.NEWEST);
     }

@@ -43,7 +43,8 @@ class AccessStateMachineTest {
     }
 
     private void addUserAda() {
-        assertThat(submit(new AccessInput.AddUser("ada", WEB_OPERATOR, hash("invitation")))).isEmpty();
+        assertThat(submit(new AccessInput.AddUser("ada", WEB_OPERATOR, hash("invitation"))))
+                .isEmpty();
         assertThat(choosePassword("invitation", "laptop")).isEmpty();
     }
 

@@ -22,6 +22,7 @@ class RevokedSessionsTest {
         assertThat(revoked.sessions()).hasSize(RevokedSessions.CAPACITY);
         assertThat(sessions).allMatch(revoked::isRevoked);
         assertThat(revoked.isRevoked(new TokenSession("new", Instant.ofEpochSecond(99)))).isFalse();
-        assertThat(RevokedSessions.NONE.with(sessions.reversed()).with(sessions)).isEqualTo(revoked);
+        assertThat(RevokedSessions.NONE.with(sessions.reversed()).with(sessions))
+                .isEqualTo(revoked);
     }
 }

@@ -49,7 +49,9 @@ class AlertResolutionTest {
 
     @Test
     void alertsStayOpenWhenTheirServerIsFenced() {
-        var cluster = new ObservedClusterBuilder().withVms(ObservedClusterBuilder.sharedDiskVm("web", ALPHA, 64, 100));
+        var cluster =
+                new ObservedClusterBuilder()
+                        .withVms(ObservedClusterBuilder.sharedDiskVm("web", ALPHA, 64, 100));
         var problems =
                 Map.of(
                         "vm/web",
@@ -84,15 +86,27 @@ class AlertResolutionTest {
                 .contains(Alert.Transition.CLOSED);
         assertThat(outcome(new ObservedClusterBuilder(), "backup/web", Concern.Kind.BACKUP))
                 .contains(Alert.Transition.CLOSED);
-        assertThat(outcome(new ObservedClusterBuilder(), "backup/web", Concern.Kind.BACKUP, changedPlan)).isEmpty();
+        assertThat(
+                        outcome(
+                                new ObservedClusterBuilder(),
+                                "backup/web",
+                                Concern.Kind.BACKUP,
+                                changedPlan))
+                .isEmpty();
     }
 
     @Test
     void alertsStayOpenWhileTheirNodeSendsNoReport() {
         reportingNodes = Set.of();
-        assertThat(outcome(new ObservedClusterBuilder(), "alerts/alpha/mail", Concern.Kind.ALERTS)).isEmpty();
-        assertThat(outcome(new ObservedClusterBuilder(), "certificate/alpha", Concern.Kind.ACCESS)).isEmpty();
-        assertThat(outcome(new ObservedClusterBuilder(), "certificate/removed", Concern.Kind.ACCESS))
+        assertThat(outcome(new ObservedClusterBuilder(), "alerts/alpha/mail", Concern.Kind.ALERTS))
+                .isEmpty();
+        assertThat(outcome(new ObservedClusterBuilder(), "certificate/alpha", Concern.Kind.ACCESS))
+                .isEmpty();
+        assertThat(
+                        outcome(
+                                new ObservedClusterBuilder(),
+                                "certificate/removed",
+                                Concern.Kind.ACCESS))
                 .contains(Alert.Transition.CLOSED);
     }
 }

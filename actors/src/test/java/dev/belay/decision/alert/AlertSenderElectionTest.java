@@ -23,10 +23,13 @@ class AlertSenderElectionTest {
 
     @Test
     void firstReachableNodeSendsWhenQuorumIsLost() {
-        assertThat(AlertSenderElection.senderRole(ALPHA, false, false, List.of(ALPHA, BRAVO), false))
+        assertThat(
+                        AlertSenderElection.senderRole(
+                                ALPHA, false, false, List.of(ALPHA, BRAVO), false))
                 .isEqualTo(SenderRole.SENDER);
         assertThat(AlertSenderElection.senderRole(BRAVO, false, true, List.of(ALPHA), false))
                 .isEqualTo(SenderRole.FOLLOWER);
-        assertThat(AlertSenderElection.senderRole(BRAVO, false, false, List.of(), false)).isEqualTo(SenderRole.SENDER);
+        assertThat(AlertSenderElection.senderRole(BRAVO, false, false, List.of(), false))
+                .isEqualTo(SenderRole.SENDER);
     }
 }

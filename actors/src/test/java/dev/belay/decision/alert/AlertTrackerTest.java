@@ -18,13 +18,15 @@ import org.junit.jupiter.api.Test;
  */
 class AlertTrackerTest {
     private static final Instant START = Instant.parse("2026-12-23T03:00:00Z");
-    private static final Concern SERVER_LOST = concern("server/alpha", Urgency.SOON, Optional.empty());
+    private static final Concern SERVER_LOST =
+            concern("server/alpha", Urgency.SOON, Optional.empty());
 
     /** A node that updates its tracker once per simulated second. */
     private static final class SimulatedNode {
         private AlertTracker tracker = AlertTracker.restore(List.of());
         private AlertTracker.SenderRole nonSenderRole = AlertTracker.SenderRole.FOLLOWER;
-        private Optional<Alert.Transition> outcomeWhenAbsent = Optional.of(Alert.Transition.RESOLVED);
+        private Optional<Alert.Transition> outcomeWhenAbsent =
+                Optional.of(Alert.Transition.RESOLVED);
         private Instant now = START;
         private final List<String> sentTitles = new ArrayList<>();
         private final List<String> sentIncidentKeys = new ArrayList<>();
@@ -42,7 +44,8 @@ class AlertTrackerTest {
                 step.alerts().forEach(alert -> sentTitles.add(alert.title()));
                 step.alerts()
                         .forEach(alert ->
-                                sentIncidentKeys.add(alert.concern().id() + " " + alert.startedAt()));
+                                sentIncidentKeys.add(
+                                        alert.concern().id() + " " + alert.startedAt()));
             }
         }
     }
@@ -135,14 +138,17 @@ class AlertTrackerTest {
         var otherNode = new SimulatedNode();
         for (int round = 0; round < 3; round++) {
             for (var observer : List.of(node, otherNode)) {
-                observer.observe(Duration.ofSeconds(16), observer == node, SERVER_LOST, withStartTime);
+                observer.observe(
+                        Duration.ofSeconds(16), observer == node, SERVER_LOST, withStartTime);
                 observer.observe(Duration.ofSeconds(3), true, SERVER_LOST, withStartTime);
                 observer.observe(Duration.ofSeconds(16), true);
             }
         }
 
         assertThat(otherNode.sentIncidentKeys).isEqualTo(node.sentIncidentKeys).hasSize(12);
-        assertThat(node.sentIncidentKeys.stream().distinct()).hasSize(6).contains("server/bravo " + START);
+        assertThat(node.sentIncidentKeys.stream().distinct())
+                .hasSize(6)
+                .contains("server/bravo " + START);
     }
 
     /**
@@ -152,7 +158,8 @@ class AlertTrackerTest {
     @Test
     void alertsAgainWhenProblemIdChanges() {
         var node = new SimulatedNode();
-        node.observe(Duration.ofMinutes(30), true, concern("vm/a", Urgency.NOW, Optional.of(START)));
+        node.observe(
+                Duration.ofMinutes(30), true, concern("vm/a", Urgency.NOW, Optional.of(START)));
 
         node.observe(Duration.ofMinutes(1), true, concern("vm/b", Urgency.NOW, Optional.of(START)));
 
@@ -163,10 +170,13 @@ class AlertTrackerTest {
 
     @Test
     void restartedNodeDoesNotRepeatDeliveredAlert() {
-        var oldProblem = concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
+        var oldProblem =
+                concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
         var node = new SimulatedNode();
 
-        node.tracker = AlertTracker.restore(List.of(new Alert(Alert.Transition.OPENED, oldProblem, START)));
+        node.tracker =
+                AlertTracker.restore(
+                        List.of(new Alert(Alert.Transition.OPENED, oldProblem, START)));
         node.observe(Duration.ofMinutes(5), true, oldProblem);
         assertThat(node.sentTitles).isEmpty();
         node.observe(Duration.ofMinutes(1), true);
@@ -176,7 +186,8 @@ class AlertTrackerTest {
 
     @Test
     void standbySenderSendsOldAlertThatWasNeverDelivered() {
-        var oldProblem = concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
+        var oldProblem =
+                concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
         var node = new SimulatedNode();
         node.nonSenderRole = AlertTracker.SenderRole.STANDBY;
         node.observe(Duration.ofHours(1), false, oldProblem);
@@ -192,7 +203,10 @@ class AlertTrackerTest {
         node.observe(Duration.ofHours(1), true);
         node.observe(Duration.ofMinutes(1), true, SERVER_LOST);
         assertThat(node.sentTitles).hasSize(1);
-        node.observe(Duration.ofHours(1), true, concern(SERVER_LOST.id(), Urgency.NOW, Optional.empty()));
+        node.observe(
+                Duration.ofHours(1),
+                true,
+                concern(SERVER_LOST.id(), Urgency.NOW, Optional.empty()));
         assertThat(node.sentTitles).containsExactly(SERVER_LOST.title(), SERVER_LOST.title());
     }
 

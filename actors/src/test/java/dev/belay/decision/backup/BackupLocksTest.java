@@ -30,7 +30,9 @@ class BackupLocksTest {
 
         assertThat(locks.pinnedDirectories()).containsExactly("/b/web-1");
         assertThat(tryLock(NOW, "late", "/link/web-1", false)).isFalse();
-        assertThat(tryLock(NOW, "early", "/b/web-1", false)).as("an existing pin can be renewed").isTrue();
+        assertThat(tryLock(NOW, "early", "/b/web-1", false))
+                .as("an existing pin can be renewed")
+                .isTrue();
         assertThat(tryLock(NOW, "other", "/b/web-2", false)).isTrue();
     }
 

@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 
 class BackupPlanStateMachineTest {
     private static final VmName WEB = new VmName("web");
-    private static final DailySchedule NIGHTLY = new DailySchedule("/backup", 7, 2, 30, "Europe/Berlin");
+    private static final DailySchedule NIGHTLY =
+            new DailySchedule("/backup", 7, 2, 30, "Europe/Berlin");
     private static final Instant PLANNED_AT = inBerlin("2027-03-26T15:00");
 
     private BackupPlans state = BackupPlans.EMPTY;
@@ -44,7 +45,8 @@ class BackupPlanStateMachineTest {
 
     private Decision<BackupPlanEvent, Void> recordAttempt(Instant at, boolean succeeded) {
         var directory = Optional.of("/backup/web").filter(_ -> succeeded);
-        return submit(at, new RecordAttempt(WEB, PLANNED_AT, new BackupAttempt(at, at, directory, "")));
+        return submit(
+                at, new RecordAttempt(WEB, PLANNED_AT, new BackupAttempt(at, at, directory, "")));
     }
 
     private BackupPlan webPlan() {

@@ -2,8 +2,8 @@ package dev.belay.decision.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
@@ -49,15 +49,19 @@ class CompleteDiskCopiesTest {
 
     @Test
     void offersOnlyUpToDateCopiesOfStoppedVm() {
-        var vm = VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN));
+        var vm =
+                VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN));
         assertThat(CompleteDiskCopies.of(new VmState.Stopped(vm)))
-                .containsExactly(new BackupJob.Offline(SECONDARY.server(), VM.spec(), DiskHistory.HAS_RUN));
+                .containsExactly(
+                        new BackupJob.Offline(SECONDARY.server(), VM.spec(), DiskHistory.HAS_RUN));
         assertThat(CompleteDiskCopies.of(new VmState.Stopped(VM))).isEmpty();
     }
 
     @Test
     void omitsPrimaryCopyWhenItIsOutdated() {
-        var vm = VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN)).withMirror(SECONDARY);
+        var vm =
+                VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN))
+                        .withMirror(SECONDARY);
         assertThat(CompleteDiskCopies.of(new VmState.Running(vm, PRIMARY)))
                 .containsExactly(new BackupJob.InUse(SECONDARY));
     }

@@ -19,8 +19,10 @@ class SnapshotRecordTest {
     @Test
     void nameCanBeReusedOnlyAfterSnapshotFails() {
         assertThat(secondAttempt.appliedTo(List.of(firstAttempt))).containsExactly(firstAttempt);
-        assertThat(secondAttempt.failedWith("taken").appliedTo(List.of(firstAttempt))).containsExactly(firstAttempt);
-        assertThat(secondAttempt.appliedTo(List.of(firstAttempt.failedWith("full")))).containsExactly(secondAttempt);
+        assertThat(secondAttempt.failedWith("taken").appliedTo(List.of(firstAttempt)))
+                .containsExactly(firstAttempt);
+        assertThat(secondAttempt.appliedTo(List.of(firstAttempt.failedWith("full"))))
+                .containsExactly(secondAttempt);
     }
 
     @Test
@@ -28,7 +30,9 @@ class SnapshotRecordTest {
         var saved = firstAttempt.savedIn(ALPHA, "/s/web-1");
         var presumedFailed = firstAttempt.failedWith("unreachable");
 
-        assertThat(saved.appliedTo(presumedFailed.appliedTo(List.of(firstAttempt)))).containsExactly(saved);
-        assertThat(presumedFailed.appliedTo(saved.appliedTo(List.of(firstAttempt)))).containsExactly(saved);
+        assertThat(saved.appliedTo(presumedFailed.appliedTo(List.of(firstAttempt))))
+                .containsExactly(saved);
+        assertThat(presumedFailed.appliedTo(saved.appliedTo(List.of(firstAttempt))))
+                .containsExactly(saved);
     }
 }

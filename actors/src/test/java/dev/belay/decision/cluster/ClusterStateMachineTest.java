@@ -36,7 +36,9 @@ class ClusterStateMachineTest {
             for (var event : events) {
                 state = ClusterStateMachine.apply(state, event);
             }
-            assertThat(ClusterStateMachine.pendingActions(state)).as("pending actions").isEqualTo(actions);
+            assertThat(ClusterStateMachine.pendingActions(state))
+                    .as("pending actions")
+                    .isEqualTo(actions);
         }
         return decision;
     }
@@ -105,16 +107,19 @@ class ClusterStateMachineTest {
         assertThat(Samples.DISARM_PERIOD.remaining(AT.plus(elapsed))).isEqualTo(remaining);
     }
 
-
     private static final LeaseTerms LONGER_LEASE_TERMS =
-            new LeaseTerms(Duration.ofSeconds(5), Samples.LEASE_TERMS.renewal(), Samples.LEASE_TERMS.margin());
+            new LeaseTerms(
+                    Duration.ofSeconds(5),
+                    Samples.LEASE_TERMS.renewal(),
+                    Samples.LEASE_TERMS.margin());
 
     @Test
     void firstProposalSetsLeaseTerms() {
         submit(new ClusterInput.ProposeLeaseTerms(Samples.LEASE_TERMS, false));
         assertThat(state.leaseTerms()).contains(Samples.LEASE_TERMS);
 
-        assertThat(submit(new ClusterInput.ProposeLeaseTerms(LONGER_LEASE_TERMS, false))).isInstanceOf(Ignored.class);
+        assertThat(submit(new ClusterInput.ProposeLeaseTerms(LONGER_LEASE_TERMS, false)))
+                .isInstanceOf(Ignored.class);
         assertThat(state.leaseTerms()).contains(Samples.LEASE_TERMS);
     }
 
@@ -131,7 +136,9 @@ class ClusterStateMachineTest {
     void staysDisarmedWhenLeaseTermsAreSet() {
         var disarmed = new Disarmed(1, Samples.DISARM_PERIOD, Optional.empty());
 
-        assertThat(ClusterStateMachine.apply(disarmed, new ClusterEvent.LeaseTermsSet(AT, LONGER_LEASE_TERMS)))
+        assertThat(
+                        ClusterStateMachine.apply(
+                                disarmed, new ClusterEvent.LeaseTermsSet(AT, LONGER_LEASE_TERMS)))
                 .isEqualTo(new Disarmed(1, Samples.DISARM_PERIOD, Optional.of(LONGER_LEASE_TERMS)));
     }
 
@@ -140,13 +147,17 @@ class ClusterStateMachineTest {
         submit(new ClusterInput.ProposeLeaseTerms(Samples.LEASE_TERMS, true));
         submit(new ClusterInput.ProposeLeaseTerms(LONGER_LEASE_TERMS, true));
         assertThat(state.leaseTerms()).contains(LONGER_LEASE_TERMS);
-        assertThat(submit(new ClusterInput.ProposeLeaseTerms(LONGER_LEASE_TERMS, true))).isInstanceOf(Ignored.class);
+        assertThat(submit(new ClusterInput.ProposeLeaseTerms(LONGER_LEASE_TERMS, true)))
+                .isInstanceOf(Ignored.class);
     }
 
     @Test
     void explainsMismatchBetweenNodeAndClusterLeaseTerms() {
-        assertThat(ClusterStateMachine.checkLeaseTerms(LONGER_LEASE_TERMS, LONGER_LEASE_TERMS)).isEmpty();
-        assertThat(ClusterStateMachine.checkLeaseTerms(LONGER_LEASE_TERMS, Samples.LEASE_TERMS).orElseThrow())
+        assertThat(ClusterStateMachine.checkLeaseTerms(LONGER_LEASE_TERMS, LONGER_LEASE_TERMS))
+                .isEmpty();
+        assertThat(
+                        ClusterStateMachine.checkLeaseTerms(LONGER_LEASE_TERMS, Samples.LEASE_TERMS)
+                                .orElseThrow())
                 .contains(
                         "node has belay.lease { duration = 3000 ms",
                         "cluster uses { duration = 5000 ms",

@@ -8,8 +8,8 @@ import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.decision.status.ObservedCluster;
-import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.ObservedClusterBuilder;
+import dev.belay.decision.status.ObservedNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -44,10 +44,14 @@ class DrillScheduleTest {
     void skipsDrillWhenClusterIsDegradedOrDisarmedOrUpdating() {
         var betaFenced = new ObservedClusterBuilder().withFencedServer(BETA);
         var disarmed =
-                new ObservedClusterBuilder().withDisarmPeriod(new DisarmPeriod(NOW, Duration.ofHours(1), "ada", "new switch"));
+                new ObservedClusterBuilder()
+                        .withDisarmPeriod(
+                                new DisarmPeriod(NOW, Duration.ofHours(1), "ada", "new switch"));
 
         assertThat(startedDrills(betaFenced.build(), false)).isEmpty();
         assertThat(startedDrills(disarmed.build(), false)).isEmpty();
-        assertThat(startedDrills(new ObservedClusterBuilder().build(), true)).as("during an update").isEmpty();
+        assertThat(startedDrills(new ObservedClusterBuilder().build(), true))
+                .as("during an update")
+                .isEmpty();
     }
 }

@@ -7,15 +7,15 @@ import static dev.belay.decision.Samples.DISARM_PERIOD;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
+import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.decision.drill.Drill.Stage;
-import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.status.ObservedClusterBuilder;
+import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Waiting;
@@ -40,7 +40,8 @@ class DrillTest {
                             sharedDiskVm("db", BETA, 1024, 0));
 
     private static final Present LOCKSTEP_VM_AFTER_TAKEOVER =
-            new Running(LOCKSTEP_VM.vm(), new RunRight(LOCKSTEP_VM.vm().spec().name(), E8, GAMMA, I1));
+            new Running(
+                    LOCKSTEP_VM.vm(), new RunRight(LOCKSTEP_VM.vm().spec().name(), E8, GAMMA, I1));
 
     private static final ObservedClusterBuilder FAILED_OVER_CLUSTER =
             new ObservedClusterBuilder()
@@ -52,17 +53,22 @@ class DrillTest {
                     .withFencedServer(ALPHA);
 
     private static Optional<String> refusalReason(ObservedClusterBuilder cluster) {
-        return Drill.refusalReason(cluster.node(ALPHA), cluster.build(), cluster.forecastLossOf(ALPHA));
+        return Drill.refusalReason(
+                cluster.node(ALPHA), cluster.build(), cluster.forecastLossOf(ALPHA));
     }
 
     private static Drill startDrill() {
         assertThat(refusalReason(HEALTHY_CLUSTER)).isEmpty();
-        return Drill.start(HEALTHY_CLUSTER.forecastLossOf(ALPHA), HEALTHY_CLUSTER.build().vms(), AT);
+        return Drill.start(
+                HEALTHY_CLUSTER.forecastLossOf(ALPHA), HEALTHY_CLUSTER.build().vms(), AT);
     }
 
     @Test
     void recordsOutcomeOfEachAffectedVm() {
-        var drill = startDrill().update(HEALTHY_CLUSTER.build(), false, false).update(FAILED_OVER_CLUSTER.build(), false, false);
+        var drill =
+                startDrill()
+                        .update(HEALTHY_CLUSTER.build(), false, false)
+                        .update(FAILED_OVER_CLUSTER.build(), false, false);
 
         assertThat(drill.vmResults())
                 .extracting(
@@ -79,23 +85,34 @@ class DrillTest {
 
     @Test
     void endsWhenServerRejoins() {
-        var awaitingRejoin = startDrill().update(FAILED_OVER_CLUSTER.build(), false, false).update(FAILED_OVER_CLUSTER.build(), true, false);
+        var awaitingRejoin =
+                startDrill()
+                        .update(FAILED_OVER_CLUSTER.build(), false, false)
+                        .update(FAILED_OVER_CLUSTER.build(), true, false);
         assertThat(awaitingRejoin.stage()).isEqualTo(Stage.RETURNING);
 
-        assertThat(awaitingRejoin.update(HEALTHY_CLUSTER.build(), true, false).stage()).isEqualTo(Stage.BACK);
-        assertThat(awaitingRejoin.update(HEALTHY_CLUSTER.build(), true, false).summary()).contains("went as predicted");
+        assertThat(awaitingRejoin.update(HEALTHY_CLUSTER.build(), true, false).stage())
+                .isEqualTo(Stage.BACK);
+        assertThat(awaitingRejoin.update(HEALTHY_CLUSTER.build(), true, false).summary())
+                .contains("went as predicted");
         assertThat(awaitingRejoin.update(FAILED_OVER_CLUSTER.build(), true, true).summary())
                 .contains("alpha has not rejoined");
-        assertThat(awaitingRejoin.update(FAILED_OVER_CLUSTER.build(), true, true).isAsForecast()).isFalse();
+        assertThat(awaitingRejoin.update(FAILED_OVER_CLUSTER.build(), true, true).isAsForecast())
+                .isFalse();
     }
 
     @Test
     void vmStillDownAfterIsolationContradictsForecast() {
         var waitingVm = new Waiting(sharedDiskVm("web", ALPHA, 1024, 0).vm(), List.of());
-        var cluster = new ObservedClusterBuilder().withVms(waitingVm, LOCKSTEP_VM_AFTER_TAKEOVER).withFencedServer(ALPHA);
+        var cluster =
+                new ObservedClusterBuilder()
+                        .withVms(waitingVm, LOCKSTEP_VM_AFTER_TAKEOVER)
+                        .withFencedServer(ALPHA);
 
         var drill = startDrill().update(cluster.build(), false, false);
-        assertThat(drill.vmResults().getLast().measurement()).as("the VM may still start").isEmpty();
+        assertThat(drill.vmResults().getLast().measurement())
+                .as("the VM may still start")
+                .isEmpty();
         drill = drill.update(cluster.build(), true, true);
 
         assertThat(drill.isAsForecast()).isFalse();
@@ -105,7 +122,10 @@ class DrillTest {
 
     @Test
     void drillIsInconclusiveWhenClusterNeverDetectsIsolation() {
-        var drill = startDrill().update(HEALTHY_CLUSTER.build(), false, false).update(HEALTHY_CLUSTER.build(), true, false);
+        var drill =
+                startDrill()
+                        .update(HEALTHY_CLUSTER.build(), false, false)
+                        .update(HEALTHY_CLUSTER.build(), true, false);
 
         assertThat(drill.stage()).isEqualTo(Stage.BACK);
         assertThat(drill.isAsForecast()).isFalse();
@@ -114,9 +134,14 @@ class DrillTest {
 
     @Test
     void refusesWhenVmWouldStayDown() {
-        var fullCluster = new ObservedClusterBuilder().withVms(sharedDiskVm("web", ALPHA, 8000, 0), sharedDiskVm("db", BETA, 8000, 0));
+        var fullCluster =
+                new ObservedClusterBuilder()
+                        .withVms(
+                                sharedDiskVm("web", ALPHA, 8000, 0),
+                                sharedDiskVm("db", BETA, 8000, 0));
         assertThat(refusalReason(fullCluster.withVms(sharedDiskVm("shop", GAMMA, 8000, 0))))
-                .hasValueSatisfying(reason -> assertThat(reason).contains("web stays down", "VM web:"));
+                .hasValueSatisfying(
+                        reason -> assertThat(reason).contains("web stays down", "VM web:"));
     }
 
     /**
@@ -125,7 +150,11 @@ class DrillTest {
      */
     @Test
     void refusesWhileDisarmed() {
-        assertThat(refusalReason(new ObservedClusterBuilder().withVms(sharedDiskVm("db", BETA, 1024, 0)).withDisarmPeriod(DISARM_PERIOD)))
+        assertThat(
+                        refusalReason(
+                                new ObservedClusterBuilder()
+                                        .withVms(sharedDiskVm("db", BETA, 1024, 0))
+                                        .withDisarmPeriod(DISARM_PERIOD)))
                 .hasValueSatisfying(reason -> assertThat(reason).contains("disarmed", "belay arm"));
     }
 

@@ -34,7 +34,8 @@ class EncryptionStateMachineTest {
     }
 
     private static EncryptionInput publishKey(ServerName name, String key, boolean sendsEncrypted) {
-        return new EncryptionInput.PublishKey(new NodeKey(name, "10.0.0.11", key, sendsEncrypted, false));
+        return new EncryptionInput.PublishKey(
+                new NodeKey(name, "10.0.0.11", key, sendsEncrypted, false));
     }
 
     @Test
@@ -109,7 +110,9 @@ class EncryptionStateMachineTest {
 
         assertThat(
                         EncryptionStateMachine.decide(
-                                state, NOW, new EncryptionInput.Admit(BRAVO, "10.0.0.12", OTHER_KEY)))
+                                state,
+                                NOW,
+                                new EncryptionInput.Admit(BRAVO, "10.0.0.12", OTHER_KEY)))
                 .isInstanceOf(Rejected.class);
         assertThat(state.keyOf(BRAVO)).map(NodeKey::key).contains(KEY);
     }
@@ -127,7 +130,8 @@ class EncryptionStateMachineTest {
         assertAccepted(publishKey(BRAVO, KEY, true));
         assertAccepted(new EncryptionInput.ClosePlaintextPorts(List.of(BRAVO)));
         assertAccepted(new EncryptionInput.Admit(ALPHA, "10.0.0.11", OTHER_KEY));
-        assertThat(state.keyOf(ALPHA)).contains(new NodeKey(ALPHA, "10.0.0.11", OTHER_KEY, true, true));
+        assertThat(state.keyOf(ALPHA))
+                .contains(new NodeKey(ALPHA, "10.0.0.11", OTHER_KEY, true, true));
     }
 
     @Test

@@ -31,14 +31,16 @@ class ImageStateMachineTest {
     private void assertRejected(ImageInput input, Reason reason) {
         assertThat(submit(input))
                 .isInstanceOfSatisfying(
-                        Rejected.class, rejected -> assertThat(rejected.reason()).isEqualTo(reason));
+                        Rejected.class,
+                        rejected -> assertThat(rejected.reason()).isEqualTo(reason));
     }
 
     @Test
     void rejectsDifferentContentUnderExistingName() {
         submit(new ImageInput.AddImage(image("debian", "a")));
         assertRejected(new ImageInput.AddImage(image("debian", "b")), Reason.EXISTS);
-        assertThat(submit(new ImageInput.AddImage(image("debian", "a")))).isInstanceOf(Ignored.class);
+        assertThat(submit(new ImageInput.AddImage(image("debian", "a"))))
+                .isInstanceOf(Ignored.class);
 
         submit(new ImageInput.RemoveImage("debian"));
         submit(new ImageInput.AddImage(image("debian", "b")));

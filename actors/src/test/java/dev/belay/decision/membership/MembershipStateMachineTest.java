@@ -54,7 +54,8 @@ class MembershipStateMachineTest {
         assertThat(voterIds()).containsExactly("alpha", "bravo.2", "charlie.3");
 
         join("echo", false);
-        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "charlie.3", "delta.4", "echo.5");
+        assertThat(voterIds())
+                .containsExactly("alpha", "bravo.2", "charlie.3", "delta.4", "echo.5");
         join("foxtrot", false);
         assertThat(voterIds()).hasSize(5);
 
@@ -103,11 +104,20 @@ class MembershipStateMachineTest {
 
         assertThat(requestJoin("token", "bravo", "10.0.0.2")).isEmpty();
         assertThat(members).isEqualTo(membersAfterJoin);
-        assertThat(requestJoin("token", "charlie", "10.0.0.3")).get().asString().contains("used by bravo");
-        assertThat(requestJoin("token", "bravo", "10.0.0.3")).get().asString().contains("another machine");
+        assertThat(requestJoin("token", "charlie", "10.0.0.3"))
+                .get()
+                .asString()
+                .contains("used by bravo");
+        assertThat(requestJoin("token", "bravo", "10.0.0.3"))
+                .get()
+                .asString()
+                .contains("another machine");
 
         now = START.plus(Duration.ofMinutes(61));
-        assertThat(requestJoin("token", "bravo", "10.0.0.2")).get().asString().contains("used by bravo");
+        assertThat(requestJoin("token", "bravo", "10.0.0.2"))
+                .get()
+                .asString()
+                .contains("used by bravo");
     }
 
     @Test

@@ -15,7 +15,8 @@ import org.junit.jupiter.api.Test;
 class NodeRemovalCheckTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
-    private static final QuorumStatus ALL_REACHABLE = new QuorumStatus(List.of(ALPHA, BRAVO), List.of());
+    private static final QuorumStatus ALL_REACHABLE =
+            new QuorumStatus(List.of(ALPHA, BRAVO), List.of());
     private static final ServerState UNKNOWN_SERVER = new ServerState.Unknown();
     private static final ServerState LIVE_SERVER =
             new ServerState.Live(
@@ -35,16 +36,29 @@ class NodeRemovalCheckTest {
     @Test
     void refusesToRemoveVoterNeededForQuorum() {
         assertThat(refusalReason(true, false, ALL_REACHABLE, UNKNOWN_SERVER)).isEmpty();
-        assertThat(refusalReason(true, true, ALL_REACHABLE, UNKNOWN_SERVER)).contains("only voting node");
-        assertThat(refusalReason(true, false, new QuorumStatus(ALL_REACHABLE.voters(), List.of(BRAVO)), UNKNOWN_SERVER))
+        assertThat(refusalReason(true, true, ALL_REACHABLE, UNKNOWN_SERVER))
+                .contains("only voting node");
+        assertThat(
+                        refusalReason(
+                                true,
+                                false,
+                                new QuorumStatus(ALL_REACHABLE.voters(), List.of(BRAVO)),
+                                UNKNOWN_SERVER))
                 .contains("bravo is unreachable");
-        assertThat(refusalReason(false, false, new QuorumStatus(ALL_REACHABLE.voters(), List.of(ALPHA)), UNKNOWN_SERVER))
+        assertThat(
+                        refusalReason(
+                                false,
+                                false,
+                                new QuorumStatus(ALL_REACHABLE.voters(), List.of(ALPHA)),
+                                UNKNOWN_SERVER))
                 .isEmpty();
     }
 
     @Test
     void refusesToRemoveServerThatMayRunVms() {
-        assertThat(refusalReason(true, false, ALL_REACHABLE, LIVE_SERVER)).contains("belay server maintenance alpha");
-        assertThat(refusalReason(false, false, ALL_REACHABLE, LIVE_SERVER)).contains("not been fenced");
+        assertThat(refusalReason(true, false, ALL_REACHABLE, LIVE_SERVER))
+                .contains("belay server maintenance alpha");
+        assertThat(refusalReason(false, false, ALL_REACHABLE, LIVE_SERVER))
+                .contains("not been fenced");
     }
 }

@@ -30,6 +30,7 @@ class CheckpointDelayPolicyTest {
 
     /**
      * Returns the delays that occur once the policy has converged.
+     *
      * @param pauseForDelay maps a delay to the resulting checkpoint pause, both in milliseconds
      */
     private static Set<Long> steadyStateDelays(LongUnaryOperator pauseForDelay) {
@@ -57,7 +58,9 @@ class CheckpointDelayPolicyTest {
     void exceedsBudgetWhenPausesWouldStarveGuest() {
         assertThat(steadyStateDelays(_ -> 300)).containsExactly(600L);
         assertThat(steadyStateDelays(_ -> 900)).containsExactly(1000L);
-        assertThat(steadyStateDelays(delay -> delay * 3 / 4)).hasSize(1).allMatch(delay -> delay <= 1000);
+        assertThat(steadyStateDelays(delay -> delay * 3 / 4))
+                .hasSize(1)
+                .allMatch(delay -> delay <= 1000);
     }
 
     @Test
@@ -78,21 +81,28 @@ class CheckpointDelayPolicyTest {
     @Test
     void ignoresSampleWithTooFewCheckpoints() {
         var smallSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE - 1, 0, 900);
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, smallSample, BUDGET, BOUNDS)).isEqualTo(BUDGET);
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, smallSample, BUDGET, BOUNDS))
+                .isEqualTo(BUDGET);
         var sufficientSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE, 0, 900);
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sufficientSample, BUDGET, BOUNDS)).isNotEqualTo(BUDGET);
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sufficientSample, BUDGET, BOUNDS))
+                .isNotEqualTo(BUDGET);
     }
 
     @Test
     void ignoresSampleWhenMostCheckpointsWereOnDemand() {
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 6, 350), BUDGET, BOUNDS)).isEqualTo(BUDGET);
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 6, 350), BUDGET, BOUNDS))
+                .isEqualTo(BUDGET);
     }
 
     @Test
     void clampsBudgetToBounds() {
-        var withLargeBudget = CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 200), Duration.ofSeconds(5), BOUNDS);
+        var withLargeBudget =
+                CheckpointDelayPolicy.nextDelay(
+                        BUDGET, sample(10, 0, 200), Duration.ofSeconds(5), BOUNDS);
         assertThat(withLargeBudget).isEqualTo(BOUNDS.longest());
-        var withSmallBudget = CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 20), Duration.ofMillis(5), BOUNDS);
+        var withSmallBudget =
+                CheckpointDelayPolicy.nextDelay(
+                        BUDGET, sample(10, 0, 20), Duration.ofMillis(5), BOUNDS);
         assertThat(withSmallBudget).isEqualTo(BOUNDS.shortest());
     }
 
@@ -103,6 +113,7 @@ class CheckpointDelayPolicyTest {
             assertThatIllegalArgumentException().isThrownBy(() -> new Bounds(shortest, oneSecond));
         }
         var fixedBounds = new Bounds(oneSecond, oneSecond);
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 50), BUDGET, fixedBounds)).isEqualTo(oneSecond);
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 50), BUDGET, fixedBounds))
+                .isEqualTo(oneSecond);
     }
 }

@@ -13,7 +13,8 @@ class PeerSilenceDetectorTest {
     }
 
     /** Checks every 100 ms until the peer becomes silent or the end time is reached. */
-    private static PeerSilenceDetector.CheckResult checkRepeatedly(PeerSilenceDetector detector, int fromMillis, int toMillis) {
+    private static PeerSilenceDetector.CheckResult checkRepeatedly(
+            PeerSilenceDetector detector, int fromMillis, int toMillis) {
         var result = new PeerSilenceDetector.CheckResult(detector, false);
         for (int now = fromMillis; now <= toMillis; now += 100) {
             result = result.next().check(at(now), TIMEOUT);
@@ -46,7 +47,8 @@ class PeerSilenceDetectorTest {
     @Test
     void reportsSilenceAgainAfterPeerRecovered() {
         var afterReport = checkRepeatedly(PeerSilenceDetector.startingAt(at(0)), 100, 2000).next();
-        assertThat(checkRepeatedly(afterReport.onHeartbeat(at(800)), 800, 3000).becameSilent()).isTrue();
+        assertThat(checkRepeatedly(afterReport.onHeartbeat(at(800)), 800, 3000).becameSilent())
+                .isTrue();
     }
 
     /**

@@ -1,42 +1,42 @@
 package dev.belay.decision.replica;
 
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.E6;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
-import dev.belay.decision.replica.ReplicaCommand.Terminate;
 import dev.belay.decision.replica.ReplicaCommand.GoSolo;
-import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
 import dev.belay.decision.replica.ReplicaCommand.Launch;
 import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
-import dev.belay.decision.replica.ReplicaState.Alone;
-import dev.belay.decision.replica.ReplicaState.PairRole;
+import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
+import dev.belay.decision.replica.ReplicaCommand.Terminate;
+import dev.belay.decision.replica.ReplicaState.Absent;
 import dev.belay.decision.replica.ReplicaState.ActivePair;
+import dev.belay.decision.replica.ReplicaState.Alone;
 import dev.belay.decision.replica.ReplicaState.CleaningUp;
-import dev.belay.decision.replica.ReplicaState.Syncing;
-import dev.belay.decision.replica.ReplicaState.Terminated;
-import dev.belay.decision.replica.ReplicaState.Secondary;
 import dev.belay.decision.replica.ReplicaState.GoingSolo;
+import dev.belay.decision.replica.ReplicaState.PairRole;
+import dev.belay.decision.replica.ReplicaState.Phase;
+import dev.belay.decision.replica.ReplicaState.Primary;
+import dev.belay.decision.replica.ReplicaState.Running;
+import dev.belay.decision.replica.ReplicaState.Secondary;
 import dev.belay.decision.replica.ReplicaState.Starting;
 import dev.belay.decision.replica.ReplicaState.Stopping;
-import dev.belay.decision.replica.ReplicaState.Primary;
-import dev.belay.decision.replica.ReplicaState.Absent;
-import dev.belay.decision.replica.ReplicaState.Running;
-import dev.belay.decision.replica.ReplicaState.Phase;
+import dev.belay.decision.replica.ReplicaState.Syncing;
+import dev.belay.decision.replica.ReplicaState.Terminated;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import java.util.List;
@@ -54,10 +54,12 @@ class ReplicaCommandHandlingTest {
     private static final RunRight NEWER_RUN_RIGHT = runRightAt(E8);
     private static final RunRight REMOTE_PRIMARY = new RunRight(WEB, E6, GAMMA, I1);
     private static final RunRight OLDER_PEER = new RunRight(WEB, E6, BETA_REPLICA.server(), I1);
-    private static final RunRight NEWER_PEER = new RunRight(WEB, E8.next(), BETA_REPLICA.server(), I1);
+    private static final RunRight NEWER_PEER =
+            new RunRight(WEB, E8.next(), BETA_REPLICA.server(), I1);
     private static final VmInput.ReplicaStartFailed START_FAILED_REPORT =
             new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no image", false, true);
-    private static final VmInput DIED_REPORT = new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "signal 9");
+    private static final VmInput DIED_REPORT =
+            new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "signal 9");
     private static final Phase RUNNING = new Running(ALPHA_REPLICA, "pid 1", Optional.empty());
     private static final Phase STARTING = new Starting(ALPHA_REPLICA, Optional.empty());
     private static final Phase TERMINATED = new Terminated(ALPHA_REPLICA, DIED_REPORT);
@@ -88,14 +90,17 @@ class ReplicaCommandHandlingTest {
     }
 
     private static ReplicaInput start(RunRight runRight) {
-        return new ReplicaInput.CommandReceived(new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
+        return new ReplicaInput.CommandReceived(
+                new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
     }
 
-    private static Transition<ReplicaState, ReplicaCommand> decide(Phase phase, ReplicaInput input) {
+    private static Transition<ReplicaState, ReplicaCommand> decide(
+            Phase phase, ReplicaInput input) {
         return decide(state(phase), input);
     }
 
-    private static Transition<ReplicaState, ReplicaCommand> decide(ReplicaState state, ReplicaInput input) {
+    private static Transition<ReplicaState, ReplicaCommand> decide(
+            ReplicaState state, ReplicaInput input) {
         return ReplicaStateMachine.decide(state, contextFor(state), input);
     }
 
@@ -126,8 +131,14 @@ class ReplicaCommandHandlingTest {
         @Test
         void refusesEpochThatWasAlreadyStarted() {
             var detail = "this epoch was already started and stopped on this server";
-            assertCommands(TERMINATED, start(OLDER_RUN_RIGHT), terminationReport(OLDER_RUN_RIGHT, Cause.STOPPED, detail));
-            assertCommands(new Absent(), start(ALPHA_REPLICA), terminationReport(ALPHA_REPLICA, Cause.STOPPED, detail));
+            assertCommands(
+                    TERMINATED,
+                    start(OLDER_RUN_RIGHT),
+                    terminationReport(OLDER_RUN_RIGHT, Cause.STOPPED, detail));
+            assertCommands(
+                    new Absent(),
+                    start(ALPHA_REPLICA),
+                    terminationReport(ALPHA_REPLICA, Cause.STOPPED, detail));
         }
 
         @Test
@@ -135,9 +146,13 @@ class ReplicaCommandHandlingTest {
             assertIgnored(stopping(true, true), start(NEWER_RUN_RIGHT));
             assertIgnored(cleaningUp(true), start(NEWER_RUN_RIGHT));
             assertIgnored(STARTING, start(NEWER_RUN_RIGHT));
-            for (var idlePhase : List.of(stopping(true, false), cleaningUp(false), RUNNING, TERMINATED)) {
+            for (var idlePhase :
+                    List.of(stopping(true, false), cleaningUp(false), RUNNING, TERMINATED)) {
                 assertCommands(
-                        idlePhase, start(NEWER_RUN_RIGHT), new PersistEpochFloor(E8), new Launch(NEWER_RUN_RIGHT, SPEC, DiskHistory.HAS_RUN));
+                        idlePhase,
+                        start(NEWER_RUN_RIGHT),
+                        new PersistEpochFloor(E8),
+                        new Launch(NEWER_RUN_RIGHT, SPEC, DiskHistory.HAS_RUN));
             }
         }
 
@@ -169,7 +184,8 @@ class ReplicaCommandHandlingTest {
         @Test
         void preservesStartFailure() {
             assertIgnored(cleaningUp(true), forcedStop);
-            assertThat(decide(cleaningUp(false), forcedStop)).isEqualTo(Transition.of(state(cleaningUp(true)), KILL));
+            assertThat(decide(cleaningUp(false), forcedStop))
+                    .isEqualTo(Transition.of(state(cleaningUp(true)), KILL));
             assertThat(
                             decide(
                                     cleaningUp(false),
@@ -180,10 +196,19 @@ class ReplicaCommandHandlingTest {
 
         @Test
         void raisesEpochFloorWhileOlderEpochIsBeingCleanedUp() {
-            var stopNewer = new ReplicaInput.CommandReceived(new VmAction.StopReplica(NEWER_RUN_RIGHT, true));
+            var stopNewer =
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.StopReplica(NEWER_RUN_RIGHT, true));
             assertThat(decide(cleaningUp(true), stopNewer))
-                    .isEqualTo(Transition.of(new ReplicaState(WEB, E8, cleaningUp(true)), new PersistEpochFloor(E8)));
-            assertCommands(cleaningUp(false), stopNewer, new PersistEpochFloor(E8), new Terminate(NEWER_RUN_RIGHT, true));
+                    .isEqualTo(
+                            Transition.of(
+                                    new ReplicaState(WEB, E8, cleaningUp(true)),
+                                    new PersistEpochFloor(E8)));
+            assertCommands(
+                    cleaningUp(false),
+                    stopNewer,
+                    new PersistEpochFloor(E8),
+                    new Terminate(NEWER_RUN_RIGHT, true));
         }
     }
 
@@ -192,12 +217,21 @@ class ReplicaCommandHandlingTest {
         @Test
         void reportsExitOfOlderEpochInEveryPhase() {
             for (var phase :
-                    List.of(new Absent(), STARTING, RUNNING, stopping(true, true), cleaningUp(true), TERMINATED)) {
+                    List.of(
+                            new Absent(),
+                            STARTING,
+                            RUNNING,
+                            stopping(true, true),
+                            cleaningUp(true),
+                            TERMINATED)) {
                 assertThat(decide(phase, new ReplicaInput.StopCompleted(OLDER_RUN_RIGHT)))
                         .isEqualTo(
                                 Transition.of(
                                         state(phase),
-                                        terminationReport(OLDER_RUN_RIGHT, Cause.STOPPED, "stopped on request")));
+                                        terminationReport(
+                                                OLDER_RUN_RIGHT,
+                                                Cause.STOPPED,
+                                                "stopped on request")));
             }
         }
 
@@ -212,10 +246,13 @@ class ReplicaCommandHandlingTest {
         @Test
         void onlyExitOfCurrentEpochTerminatesReplica() {
             var died = new ReplicaInput.Exited(ALPHA_REPLICA, Cause.DIED, "signal 9");
-            assertThat(decide(RUNNING, died)).isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));
-            assertIgnored(RUNNING, new ReplicaInput.Exited(OLDER_RUN_RIGHT, Cause.DIED, "signal 9"));
+            assertThat(decide(RUNNING, died))
+                    .isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));
+            assertIgnored(
+                    RUNNING, new ReplicaInput.Exited(OLDER_RUN_RIGHT, Cause.DIED, "signal 9"));
             var earlyExit = new ReplicaInput.StartedAndExited(ALPHA_REPLICA, "signal 9");
-            assertThat(decide(STARTING, earlyExit)).isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));
+            assertThat(decide(STARTING, earlyExit))
+                    .isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));
             assertIgnored(STARTING, new ReplicaInput.StartedAndExited(OLDER_RUN_RIGHT, "signal 9"));
         }
     }
@@ -228,11 +265,13 @@ class ReplicaCommandHandlingTest {
         void reportsHowReplicaTerminated() {
             assertCommands(
                     TERMINATED,
-                    new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())),
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())),
                     new NotifyEntity(DIED_REPORT));
             assertCommands(
                     TERMINATED,
-                    new ReplicaInput.CommandReceived(new VmAction.CheckRunning(OLDER_RUN_RIGHT, SPEC.level())),
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunning(OLDER_RUN_RIGHT, SPEC.level())),
                     terminationReport(OLDER_RUN_RIGHT, Cause.DIED, NOT_FOUND_MESSAGE));
         }
 
@@ -241,7 +280,8 @@ class ReplicaCommandHandlingTest {
             for (var phase : List.of(STARTING, TERMINATED, new Absent())) {
                 assertCommands(
                         phase,
-                        new ReplicaInput.CommandReceived(new VmAction.CheckRunning(NEWER_RUN_RIGHT, SPEC.level())),
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.CheckRunning(NEWER_RUN_RIGHT, SPEC.level())),
                         new PersistEpochFloor(E8),
                         terminationReport(NEWER_RUN_RIGHT, Cause.DIED, NOT_FOUND_MESSAGE));
             }
@@ -250,9 +290,13 @@ class ReplicaCommandHandlingTest {
         @Test
         void doesNotReplyWhileStarting() {
             assertIgnored(
-                    STARTING, new ReplicaInput.CommandReceived(new VmAction.CheckRunning(OLDER_RUN_RIGHT, SPEC.level())));
+                    STARTING,
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunning(OLDER_RUN_RIGHT, SPEC.level())));
             assertIgnored(
-                    STARTING, new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+                    STARTING,
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
         }
 
         /**
@@ -264,12 +308,17 @@ class ReplicaCommandHandlingTest {
             var primary = runningAs(new Primary(BETA_REPLICA));
             assertCommands(
                     primary,
-                    new ReplicaInput.CommandReceived(new VmAction.CheckRunningInLockstep(ALPHA_REPLICA, BETA_REPLICA)),
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunningInLockstep(ALPHA_REPLICA, BETA_REPLICA)),
                     new ReplicaCommand.RecordLockstep(ALPHA_REPLICA, BETA_REPLICA));
             assertIgnored(
-                    primary, new ReplicaInput.CommandReceived(new VmAction.CheckRunningInLockstep(ALPHA_REPLICA, NEWER_PEER)));
+                    primary,
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunningInLockstep(ALPHA_REPLICA, NEWER_PEER)));
             assertIgnored(
-                    primary, new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+                    primary,
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
         }
     }
 
@@ -309,7 +358,6 @@ class ReplicaCommandHandlingTest {
         }
     }
 
-
     private static Phase runningAs(PairRole role) {
         return new Running(ALPHA_REPLICA, "pid 1", Optional.empty(), role);
     }
@@ -317,7 +365,8 @@ class ReplicaCommandHandlingTest {
     @Nested
     class WhenPaired {
         private static ReplicaInput startSync(RunRight secondary) {
-            return new ReplicaInput.CommandReceived(new VmAction.StartSync(ALPHA_REPLICA, secondary, PAIR_ADDRESS));
+            return new ReplicaInput.CommandReceived(
+                    new VmAction.StartSync(ALPHA_REPLICA, secondary, PAIR_ADDRESS));
         }
 
         @Test
@@ -325,13 +374,17 @@ class ReplicaCommandHandlingTest {
             assertCommands(
                     runningAs(new Primary(BETA_REPLICA)),
                     startSync(BETA_REPLICA),
-                    new NotifyEntity(new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of())));
+                    new NotifyEntity(
+                            new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of())));
         }
 
         @Test
         void dropsCurrentPeerOnlyForNewerSecondary() {
             for (var role : List.of(new Syncing(BETA_REPLICA, true), new Primary(BETA_REPLICA))) {
-                assertCommands(runningAs(role), startSync(NEWER_PEER), new GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+                assertCommands(
+                        runningAs(role),
+                        startSync(NEWER_PEER),
+                        new GoSolo(ALPHA_REPLICA, BETA_REPLICA));
                 assertIgnored(runningAs(role), startSync(OLDER_PEER));
             }
         }
@@ -339,17 +392,29 @@ class ReplicaCommandHandlingTest {
         @Test
         void ignoresInputsAboutAnotherPeer() {
             var syncing = runningAs(new Syncing(BETA_REPLICA, true));
-            assertIgnored(syncing, new ReplicaInput.SyncCompleted(ALPHA_REPLICA, OLDER_PEER, List.of()));
-            assertIgnored(syncing, new ReplicaInput.SyncFailed(ALPHA_REPLICA, OLDER_PEER, "test failure", true));
-            assertIgnored(syncing, new ReplicaInput.SyncProgressed(ALPHA_REPLICA, OLDER_PEER, SyncStage.DISKS, 50));
+            assertIgnored(
+                    syncing, new ReplicaInput.SyncCompleted(ALPHA_REPLICA, OLDER_PEER, List.of()));
+            assertIgnored(
+                    syncing,
+                    new ReplicaInput.SyncFailed(ALPHA_REPLICA, OLDER_PEER, "test failure", true));
+            assertIgnored(
+                    syncing,
+                    new ReplicaInput.SyncProgressed(
+                            ALPHA_REPLICA, OLDER_PEER, SyncStage.DISKS, 50));
             assertCommands(
                     syncing,
-                    new ReplicaInput.SyncProgressed(ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 50),
-                    new NotifyEntity(new VmInput.SyncAdvanced(ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 50)));
+                    new ReplicaInput.SyncProgressed(
+                            ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 50),
+                    new NotifyEntity(
+                            new VmInput.SyncAdvanced(
+                                    ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 50)));
             var goingSolo = runningAs(new GoingSolo(BETA_REPLICA, 1, true));
-            assertIgnored(goingSolo, new ReplicaInput.WentSolo(ALPHA_REPLICA, OLDER_PEER, List.of()));
+            assertIgnored(
+                    goingSolo, new ReplicaInput.WentSolo(ALPHA_REPLICA, OLDER_PEER, List.of()));
             var secondary = runningAs(new Secondary(REMOTE_PRIMARY, Optional.empty()));
-            assertIgnored(secondary, new ReplicaInput.SecondaryPrepared(ALPHA_REPLICA, OLDER_PEER, PAIR_ADDRESS));
+            assertIgnored(
+                    secondary,
+                    new ReplicaInput.SecondaryPrepared(ALPHA_REPLICA, OLDER_PEER, PAIR_ADDRESS));
             assertCommands(
                     secondary,
                     new ReplicaInput.SecondaryPrepared(ALPHA_REPLICA, REMOTE_PRIMARY, PAIR_ADDRESS),
@@ -361,15 +426,20 @@ class ReplicaCommandHandlingTest {
             var firstProblem = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent");
             var lastProblem = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "reported by QEMU");
             var state =
-                    decide(runningAs(new Primary(BETA_REPLICA)), new ReplicaInput.ProblemDetected(ALPHA_REPLICA, firstProblem))
+                    decide(
+                                    runningAs(new Primary(BETA_REPLICA)),
+                                    new ReplicaInput.ProblemDetected(ALPHA_REPLICA, firstProblem))
                             .state();
-            state = decide(state, new ReplicaInput.ProblemDetected(ALPHA_REPLICA, lastProblem)).state();
+            state =
+                    decide(state, new ReplicaInput.ProblemDetected(ALPHA_REPLICA, lastProblem))
+                            .state();
 
             assertThat(
                             decide(
                                             state,
                                             new ReplicaInput.CommandReceived(
-                                                    new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())))
+                                                    new VmAction.CheckRunning(
+                                                            ALPHA_REPLICA, SPEC.level())))
                                     .commands())
                     .containsExactly(new NotifyEntity(lastProblem));
         }
@@ -380,7 +450,9 @@ class ReplicaCommandHandlingTest {
                     .contains(new ActivePair(ALPHA_REPLICA, BETA_REPLICA, true));
             assertThat(state(runningAs(new Syncing(BETA_REPLICA, false))).activePair())
                     .contains(new ActivePair(ALPHA_REPLICA, BETA_REPLICA, true));
-            assertThat(state(runningAs(new Secondary(REMOTE_PRIMARY, Optional.empty()))).activePair())
+            assertThat(
+                            state(runningAs(new Secondary(REMOTE_PRIMARY, Optional.empty())))
+                                    .activePair())
                     .contains(new ActivePair(ALPHA_REPLICA, REMOTE_PRIMARY, false));
             for (var phase :
                     List.of(

@@ -1,37 +1,37 @@
 package dev.belay.decision.replica;
 
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.E6;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.ServerSideInvariants;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
-import dev.belay.decision.replica.ReplicaCommand.Terminate;
-import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
 import dev.belay.decision.replica.ReplicaCommand.Launch;
 import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
+import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
+import dev.belay.decision.replica.ReplicaCommand.Terminate;
+import dev.belay.decision.replica.ReplicaState.Absent;
 import dev.belay.decision.replica.ReplicaState.CleaningUp;
-import dev.belay.decision.replica.ReplicaState.Syncing;
-import dev.belay.decision.replica.ReplicaState.Terminated;
+import dev.belay.decision.replica.ReplicaState.Phase;
+import dev.belay.decision.replica.ReplicaState.Primary;
+import dev.belay.decision.replica.ReplicaState.Running;
 import dev.belay.decision.replica.ReplicaState.Starting;
 import dev.belay.decision.replica.ReplicaState.Stopping;
-import dev.belay.decision.replica.ReplicaState.Primary;
-import dev.belay.decision.replica.ReplicaState.Absent;
-import dev.belay.decision.replica.ReplicaState.Running;
-import dev.belay.decision.replica.ReplicaState.Phase;
+import dev.belay.decision.replica.ReplicaState.Syncing;
+import dev.belay.decision.replica.ReplicaState.Terminated;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
@@ -78,7 +78,8 @@ class ReplicaStateMachineTest {
     }
 
     private static ReplicaInput start(RunRight runRight) {
-        return new ReplicaInput.CommandReceived(new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
+        return new ReplicaInput.CommandReceived(
+                new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
     }
 
     /** Applies the inputs in order and returns the last transition. */
@@ -86,7 +87,9 @@ class ReplicaStateMachineTest {
             ReplicaState initial, ReplicaInput... inputs) {
         var transition = Transition.<ReplicaState, ReplicaCommand>of(initial);
         for (var input : inputs) {
-            transition = ReplicaStateMachine.decide(transition.state(), contextFor(transition.state()), input);
+            transition =
+                    ReplicaStateMachine.decide(
+                            transition.state(), contextFor(transition.state()), input);
         }
         return transition;
     }
@@ -110,21 +113,30 @@ class ReplicaStateMachineTest {
                 .singleElement()
                 .isInstanceOfSatisfying(
                         NotifyEntity.class,
-                        notification -> assertThat(notification.report()).isInstanceOf(VmInput.ReplicaGone.class));
+                        notification ->
+                                assertThat(notification.report())
+                                        .isInstanceOf(VmInput.ReplicaGone.class));
     }
 
     @Test
     void reportsFailedStartOnlyAfterCleanup() {
         var starting = applyInputs(stateOf(E6, new Absent()), start(ALPHA_REPLICA)).state();
-        var failed = applyInputs(starting, new ReplicaInput.StartFailed(ALPHA_REPLICA, "no image", false, true));
+        var failed =
+                applyInputs(
+                        starting,
+                        new ReplicaInput.StartFailed(ALPHA_REPLICA, "no image", false, true));
         assertThat(failed.commands()).containsExactly(new Terminate(ALPHA_REPLICA, true));
-        var stuck = applyInputs(failed.state(), new ReplicaInput.StopFailed(ALPHA_REPLICA, "process is stuck"));
+        var stuck =
+                applyInputs(
+                        failed.state(),
+                        new ReplicaInput.StopFailed(ALPHA_REPLICA, "process is stuck"));
         assertThat(stuck.commands()).isEmpty();
         var retried = applyInputs(stuck.state(), start(ALPHA_REPLICA));
         assertThat(retried.commands()).containsExactly(new Terminate(ALPHA_REPLICA, true));
         var done = applyInputs(retried.state(), new ReplicaInput.StopCompleted(ALPHA_REPLICA));
         assertThat(done.commands()).containsExactly(new NotifyEntity(START_FAILED_REPORT));
-        assertThat(applyInputs(done.state(), start(ALPHA_REPLICA)).commands()).containsExactly(new NotifyEntity(START_FAILED_REPORT));
+        assertThat(applyInputs(done.state(), start(ALPHA_REPLICA)).commands())
+                .containsExactly(new NotifyEntity(START_FAILED_REPORT));
     }
 
     @Test
@@ -150,10 +162,16 @@ class ReplicaStateMachineTest {
                 applyInputs(
                         stateOf(E6, new Absent()),
                         start(ALPHA_REPLICA),
-                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, true)));
-        assertThat(starting.commands()).containsExactly(new ReplicaCommand.CancelCopy(ALPHA_REPLICA));
-        var started = applyInputs(starting.state(), new ReplicaInput.Started(ALPHA_REPLICA, 5, "pid 1"));
-        assertThat(started.commands()).hasSize(2).last().isEqualTo(new Terminate(ALPHA_REPLICA, true));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.StopReplica(ALPHA_REPLICA, true)));
+        assertThat(starting.commands())
+                .containsExactly(new ReplicaCommand.CancelCopy(ALPHA_REPLICA));
+        var started =
+                applyInputs(starting.state(), new ReplicaInput.Started(ALPHA_REPLICA, 5, "pid 1"));
+        assertThat(started.commands())
+                .hasSize(2)
+                .last()
+                .isEqualTo(new Terminate(ALPHA_REPLICA, true));
         assertThat(started.state().phase()).isEqualTo(new Stopping(ALPHA_REPLICA, true, true));
     }
 
@@ -162,8 +180,10 @@ class ReplicaStateMachineTest {
         var stopping =
                 applyInputs(
                         stateOf(E6, new Absent()),
-                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, true)));
-        assertThat(stopping.commands()).containsExactly(new PersistEpochFloor(E7), new Terminate(ALPHA_REPLICA, true));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.StopReplica(ALPHA_REPLICA, true)));
+        assertThat(stopping.commands())
+                .containsExactly(new PersistEpochFloor(E7), new Terminate(ALPHA_REPLICA, true));
         var done = applyInputs(stopping.state(), new ReplicaInput.StopCompleted(ALPHA_REPLICA));
         assertThat(applyInputs(done.state(), start(ALPHA_REPLICA)).commands())
                 .isEqualTo(done.commands())
@@ -175,14 +195,16 @@ class ReplicaStateMachineTest {
         var stuck =
                 applyInputs(
                         stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
-                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, false)),
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.StopReplica(ALPHA_REPLICA, false)),
                         new ReplicaInput.StopFailed(ALPHA_REPLICA, "process is stuck"));
         assertThat(stuck.commands()).isEmpty();
         assertThat(
                         applyInputs(
                                         stuck.state(),
                                         new ReplicaInput.CommandReceived(
-                                                new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())))
+                                                new VmAction.CheckRunning(
+                                                        ALPHA_REPLICA, SPEC.level())))
                                 .commands())
                 .containsExactly(new Terminate(ALPHA_REPLICA, true));
     }
@@ -194,7 +216,8 @@ class ReplicaStateMachineTest {
                         ReplicaState.of(WEB, E8),
                         new ReplicaInput.Discovered(ALPHA_REPLICA, true, "pid 1"),
                         new ReplicaInput.Discovered(NEWER_RUN_RIGHT, true, "pid 2"));
-        assertThat(transition.state().phase()).isEqualTo(new Running(NEWER_RUN_RIGHT, "pid 2", Optional.empty()));
+        assertThat(transition.state().phase())
+                .isEqualTo(new Running(NEWER_RUN_RIGHT, "pid 2", Optional.empty()));
         assertThat(transition.commands()).contains(new Terminate(ALPHA_REPLICA, true));
     }
 
@@ -205,7 +228,8 @@ class ReplicaStateMachineTest {
                 applyInputs(
                         stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
                         new ReplicaInput.ProblemDetected(ALPHA_REPLICA, panicked),
-                        new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
         assertThat(transition.commands()).containsExactly(new NotifyEntity(panicked));
     }
 
@@ -216,7 +240,8 @@ class ReplicaStateMachineTest {
     }
 
     private static ReplicaInput startSync(RunRight secondary) {
-        return new ReplicaInput.CommandReceived(new VmAction.StartSync(ALPHA_REPLICA, secondary, PAIR_ADDRESS));
+        return new ReplicaInput.CommandReceived(
+                new VmAction.StartSync(ALPHA_REPLICA, secondary, PAIR_ADDRESS));
     }
 
     @Test
@@ -224,16 +249,30 @@ class ReplicaStateMachineTest {
         var prepare =
                 new ReplicaInput.CommandReceived(
                         new VmAction.PrepareSecondary(
-                                NEWER_RUN_RIGHT, REMOTE_PRIMARY, PairPurpose.LOCKSTEP, SPEC, DiskHistory.HAS_RUN));
+                                NEWER_RUN_RIGHT,
+                                REMOTE_PRIMARY,
+                                PairPurpose.LOCKSTEP,
+                                SPEC,
+                                DiskHistory.HAS_RUN));
         var transition = applyInputs(stateOf(E7, new Absent()), prepare);
         assertThat(transition.commands())
                 .containsExactly(
                         new PersistEpochFloor(E8),
                         new ReplicaCommand.Prepare(
-                                NEWER_RUN_RIGHT, REMOTE_PRIMARY, PairPurpose.LOCKSTEP, SPEC, DiskHistory.HAS_RUN));
-        var ready = applyInputs(transition.state(), new ReplicaInput.SecondaryPrepared(NEWER_RUN_RIGHT, REMOTE_PRIMARY, PAIR_ADDRESS));
+                                NEWER_RUN_RIGHT,
+                                REMOTE_PRIMARY,
+                                PairPurpose.LOCKSTEP,
+                                SPEC,
+                                DiskHistory.HAS_RUN));
+        var ready =
+                applyInputs(
+                        transition.state(),
+                        new ReplicaInput.SecondaryPrepared(
+                                NEWER_RUN_RIGHT, REMOTE_PRIMARY, PAIR_ADDRESS));
         assertThat(ready.commands())
-                .containsExactly(new NotifyEntity(new VmInput.SecondaryReady(NEWER_RUN_RIGHT, PAIR_ADDRESS)));
+                .containsExactly(
+                        new NotifyEntity(
+                                new VmInput.SecondaryReady(NEWER_RUN_RIGHT, PAIR_ADDRESS)));
         assertThat(applyInputs(ready.state(), prepare).commands()).isEqualTo(ready.commands());
         assertThat(applyInputs(ReplicaState.of(WEB, E8), prepare).commands())
                 .singleElement()
@@ -248,20 +287,34 @@ class ReplicaStateMachineTest {
             var queried =
                     applyInputs(
                             secondary,
-                            new ReplicaInput.CommandReceived(new VmAction.AwaitSync(ALPHA_REPLICA, REMOTE_PRIMARY)));
-            assertThat(queried).isEqualTo(Transition.of(secondary, new ReplicaCommand.AwaitSync(ALPHA_REPLICA, REMOTE_PRIMARY)));
-            assertThat(applyInputs(secondary, new ReplicaInput.SecondaryInSync(ALPHA_REPLICA, REMOTE_PRIMARY)).commands())
-                    .containsExactly(new NotifyEntity(new VmInput.SyncConfirmed(REMOTE_PRIMARY, ALPHA_REPLICA)));
+                            new ReplicaInput.CommandReceived(
+                                    new VmAction.AwaitSync(ALPHA_REPLICA, REMOTE_PRIMARY)));
+            assertThat(queried)
+                    .isEqualTo(
+                            Transition.of(
+                                    secondary,
+                                    new ReplicaCommand.AwaitSync(ALPHA_REPLICA, REMOTE_PRIMARY)));
+            assertThat(
+                            applyInputs(
+                                            secondary,
+                                            new ReplicaInput.SecondaryInSync(
+                                                    ALPHA_REPLICA, REMOTE_PRIMARY))
+                                    .commands())
+                    .containsExactly(
+                            new NotifyEntity(
+                                    new VmInput.SyncConfirmed(REMOTE_PRIMARY, ALPHA_REPLICA)));
         }
     }
 
     @Test
     void doesNotConfirmLockstepWithUnrelatedPrimary() {
-        var otherPrimary = new RunRight(WEB, E9, REMOTE_PRIMARY.server(), REMOTE_PRIMARY.incarnation());
+        var otherPrimary =
+                new RunRight(WEB, E9, REMOTE_PRIMARY.server(), REMOTE_PRIMARY.incarnation());
         for (var state : List.of(unpaired(), stateOf(E7, runningAsSecondary(Optional.empty())))) {
             for (var input :
                     List.of(
-                            new ReplicaInput.CommandReceived(new VmAction.AwaitSync(ALPHA_REPLICA, otherPrimary)),
+                            new ReplicaInput.CommandReceived(
+                                    new VmAction.AwaitSync(ALPHA_REPLICA, otherPrimary)),
                             new ReplicaInput.SecondaryInSync(ALPHA_REPLICA, otherPrimary))) {
                 assertThat(applyInputs(state, input)).isEqualTo(Transition.of(state));
             }
@@ -269,7 +322,11 @@ class ReplicaStateMachineTest {
     }
 
     private static Running runningAsSecondary(Optional<PairAddress> address) {
-        return new Running(ALPHA_REPLICA, "pid 1", Optional.empty(), new ReplicaState.Secondary(REMOTE_PRIMARY, address));
+        return new Running(
+                ALPHA_REPLICA,
+                "pid 1",
+                Optional.empty(),
+                new ReplicaState.Secondary(REMOTE_PRIMARY, address));
     }
 
     @Test
@@ -285,7 +342,8 @@ class ReplicaStateMachineTest {
                                                 Optional.empty(),
                                                 new Syncing(BETA_REPLICA, true))),
                                 new PersistEpochFloor(E8),
-                                new ReplicaCommand.Sync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS)));
+                                new ReplicaCommand.Sync(
+                                        ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS)));
     }
 
     @Test
@@ -296,12 +354,16 @@ class ReplicaStateMachineTest {
                         startSync(BETA_REPLICA),
                         new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no route", true));
         assertThat(finished.commands())
-                .containsExactly(new NotifyEntity(new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no route")));
+                .containsExactly(
+                        new NotifyEntity(
+                                new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no route")));
         assertThat(applyInputs(finished.state(), startSync(BETA_REPLICA)).commands())
                 .singleElement()
                 .isInstanceOfSatisfying(
                         NotifyEntity.class,
-                        notification -> assertThat(notification.report()).isInstanceOf(VmInput.SyncFailed.class));
+                        notification ->
+                                assertThat(notification.report())
+                                        .isInstanceOf(VmInput.SyncFailed.class));
     }
 
     /**
@@ -310,28 +372,39 @@ class ReplicaStateMachineTest {
      */
     @Test
     void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {
-        var syncFailed = new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs", false);
+        var syncFailed =
+                new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs", false);
         var stuck = applyInputs(unpaired(), startSync(BETA_REPLICA), syncFailed);
-        var peerLostReport = new NotifyEntity(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs"));
+        var peerLostReport =
+                new NotifyEntity(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs"));
         assertThat(stuck.commands()).containsExactly(peerLostReport);
         var queried =
                 applyInputs(
                         stuck.state(),
-                        new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
         assertThat(queried.commands()).containsExactly(peerLostReport);
         var solo =
                 applyInputs(
                         queried.state(),
-                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
-        assertThat(solo.commands()).containsExactly(new ReplicaCommand.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
-        var finished = applyInputs(solo.state(), new ReplicaInput.WentSolo(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
+        assertThat(solo.commands())
+                .containsExactly(new ReplicaCommand.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+        var finished =
+                applyInputs(
+                        solo.state(),
+                        new ReplicaInput.WentSolo(ALPHA_REPLICA, BETA_REPLICA, List.of()));
         assertThat(finished.commands())
-                .containsExactly(new NotifyEntity(new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
+                .containsExactly(
+                        new NotifyEntity(
+                                new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
         assertThat(
                         applyInputs(
                                         finished.state(),
                                         new ReplicaInput.CommandReceived(
-                                                new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())))
+                                                new VmAction.CheckRunning(
+                                                        ALPHA_REPLICA, SPEC.level())))
                                 .commands())
                 .isEmpty();
     }
@@ -342,7 +415,8 @@ class ReplicaStateMachineTest {
         var transition =
                 applyInputs(
                         unpaired(),
-                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)),
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)),
                         startSync(BETA_REPLICA));
         assertThat(transition.commands()).noneMatch(ReplicaCommand.Sync.class::isInstance);
         assertThat(transition.state().epochFloor()).isEqualTo(E8);
@@ -356,10 +430,14 @@ class ReplicaStateMachineTest {
                         unpaired(),
                         startSync(newSecondary),
                         new ReplicaInput.SyncCompleted(ALPHA_REPLICA, newSecondary, List.of()),
-                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
         assertThat(transition.commands())
-                .containsExactly(new NotifyEntity(new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
-        assertThat(((Running) transition.state().phase()).role()).isEqualTo(new Primary(newSecondary));
+                .containsExactly(
+                        new NotifyEntity(
+                                new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
+        assertThat(((Running) transition.state().phase()).role())
+                .isEqualTo(new Primary(newSecondary));
     }
 
     @Test
@@ -373,10 +451,15 @@ class ReplicaStateMachineTest {
             transition =
                     applyInputs(
                             transition.state(),
-                            new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
+                            new ReplicaInput.CommandReceived(
+                                    new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
             assertThat(transition.commands())
                     .containsExactly(new ReplicaCommand.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
-            transition = applyInputs(transition.state(), new ReplicaInput.GoSoloFailed(ALPHA_REPLICA, BETA_REPLICA, "no response"));
+            transition =
+                    applyInputs(
+                            transition.state(),
+                            new ReplicaInput.GoSoloFailed(
+                                    ALPHA_REPLICA, BETA_REPLICA, "no response"));
         }
         assertThat(
                         applyInputs(
@@ -402,9 +485,11 @@ class ReplicaStateMachineTest {
         var solo =
                 applyInputs(
                         transition.state(),
-                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)),
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)),
                         new ReplicaInput.WentSolo(ALPHA_REPLICA, BETA_REPLICA, List.of()),
-                        new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
         assertThat(solo.commands()).containsExactly(new NotifyEntity(diskFailed));
     }
 
@@ -414,10 +499,12 @@ class ReplicaStateMachineTest {
         var transition =
                 applyInputs(
                         ReplicaState.of(WEB, E8),
-                        new ReplicaInput.Discovered(ALPHA_REPLICA, true, "pid 1", new Syncing(BETA_REPLICA, false)),
+                        new ReplicaInput.Discovered(
+                                ALPHA_REPLICA, true, "pid 1", new Syncing(BETA_REPLICA, false)),
                         startSync(BETA_REPLICA));
         assertThat(transition.commands())
-                .containsExactly(new ReplicaCommand.Sync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
+                .containsExactly(
+                        new ReplicaCommand.Sync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
     }
 
     // ---- Every state with every input
@@ -437,15 +524,25 @@ class ReplicaStateMachineTest {
                         new Starting(ALPHA_REPLICA, Optional.empty()),
                         new Starting(ALPHA_REPLICA, Optional.of(stop)),
                         new Running(ALPHA_REPLICA, "pid 1", Optional.empty()),
-                        new Running(ALPHA_REPLICA, "pid 1", Optional.of(new VmInput.GuestPanicked(ALPHA_REPLICA))),
+                        new Running(
+                                ALPHA_REPLICA,
+                                "pid 1",
+                                Optional.of(new VmInput.GuestPanicked(ALPHA_REPLICA))),
                         runningWithLostPeer(new Syncing(BETA_REPLICA, true)),
                         runningWithLostPeer(new Syncing(BETA_REPLICA, false)),
                         runningWithLostPeer(new Primary(BETA_REPLICA)),
-                        runningWithLostPeer(new ReplicaState.Secondary(REMOTE_PRIMARY, Optional.empty())),
-                        runningWithLostPeer(new ReplicaState.Secondary(REMOTE_PRIMARY, Optional.of(PAIR_ADDRESS))),
+                        runningWithLostPeer(
+                                new ReplicaState.Secondary(REMOTE_PRIMARY, Optional.empty())),
+                        runningWithLostPeer(
+                                new ReplicaState.Secondary(
+                                        REMOTE_PRIMARY, Optional.of(PAIR_ADDRESS))),
                         runningWithLostPeer(new ReplicaState.GoingSolo(BETA_REPLICA, 1, true)),
                         runningWithLostPeer(new ReplicaState.GoingSolo(BETA_REPLICA, 1, false)),
-                        runningWithLostPeer(new ReplicaState.GoingSolo(BETA_REPLICA, ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS, false)),
+                        runningWithLostPeer(
+                                new ReplicaState.GoingSolo(
+                                        BETA_REPLICA,
+                                        ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS,
+                                        false)),
                         new Stopping(ALPHA_REPLICA, true, true),
                         new Stopping(ALPHA_REPLICA, false, true),
                         new Stopping(ALPHA_REPLICA, true, false),
@@ -468,7 +565,8 @@ class ReplicaStateMachineTest {
         var inputs = new ArrayList<ReplicaInput>();
         for (var runRight : List.of(OLDER_RUN_RIGHT, ALPHA_REPLICA, NEWER_RUN_RIGHT)) {
             for (boolean flag : List.of(true, false)) {
-                inputs.add(new ReplicaInput.CommandReceived(new VmAction.StopReplica(runRight, flag)));
+                inputs.add(
+                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(runRight, flag)));
                 inputs.add(new ReplicaInput.Discovered(runRight, flag, "found"));
                 inputs.add(new ReplicaInput.StartFailed(runRight, "test failure", flag, !flag));
             }
@@ -476,9 +574,14 @@ class ReplicaStateMachineTest {
                 inputs.add(
                         new ReplicaInput.CommandReceived(
                                 new VmAction.PrepareSecondary(
-                                        runRight, peer, PairPurpose.LOCKSTEP, SPEC, DiskHistory.HAS_RUN)));
+                                        runRight,
+                                        peer,
+                                        PairPurpose.LOCKSTEP,
+                                        SPEC,
+                                        DiskHistory.HAS_RUN)));
                 inputs.add(new ReplicaInput.SecondaryPrepared(runRight, peer, PAIR_ADDRESS));
-                inputs.add(new ReplicaInput.CommandReceived(new VmAction.AwaitSync(runRight, peer)));
+                inputs.add(
+                        new ReplicaInput.CommandReceived(new VmAction.AwaitSync(runRight, peer)));
                 inputs.add(new ReplicaInput.SecondaryInSync(runRight, peer));
                 inputs.add(
                         new ReplicaInput.CommandReceived(
@@ -488,18 +591,24 @@ class ReplicaStateMachineTest {
                 inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "test failure", true));
                 inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "test failure", false));
                 inputs.add(new ReplicaInput.CommandReceived(new VmAction.GoSolo(runRight, peer)));
-                inputs.add(new ReplicaInput.CommandReceived(new VmAction.BorrowDisks(runRight, peer)));
                 inputs.add(
-                        new ReplicaInput.CommandReceived(new VmAction.ForceCheckpoint(runRight, peer, true)));
+                        new ReplicaInput.CommandReceived(new VmAction.BorrowDisks(runRight, peer)));
+                inputs.add(
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.ForceCheckpoint(runRight, peer, true)));
                 inputs.add(new ReplicaInput.WentSolo(runRight, peer, List.of()));
                 inputs.add(new ReplicaInput.GoSoloFailed(runRight, peer, "test failure"));
                 inputs.add(
                         new ReplicaInput.ProblemDetected(
                                 runRight, new VmInput.PeerLost(runRight, peer, "silent")));
-                inputs.add(new ReplicaInput.Discovered(runRight, true, "found", new Syncing(peer, false)));
+                inputs.add(
+                        new ReplicaInput.Discovered(
+                                runRight, true, "found", new Syncing(peer, false)));
             }
             inputs.add(start(runRight));
-            inputs.add(new ReplicaInput.CommandReceived(new VmAction.CheckRunning(runRight, SPEC.level())));
+            inputs.add(
+                    new ReplicaInput.CommandReceived(
+                            new VmAction.CheckRunning(runRight, SPEC.level())));
             inputs.add(new ReplicaInput.CommandReceived(new VmAction.CheckGuestHealth(runRight)));
             inputs.add(new ReplicaInput.Started(runRight, 5, "pid 1"));
             inputs.add(new ReplicaInput.StartedAndExited(runRight, "exit 1"));
@@ -508,7 +617,9 @@ class ReplicaStateMachineTest {
             for (var cause : Cause.values()) {
                 inputs.add(new ReplicaInput.Exited(runRight, cause, "gone"));
             }
-            inputs.add(new ReplicaInput.ProblemDetected(runRight, new VmInput.GuestPanicked(runRight)));
+            inputs.add(
+                    new ReplicaInput.ProblemDetected(
+                            runRight, new VmInput.GuestPanicked(runRight)));
         }
         return inputs;
     }
@@ -520,7 +631,11 @@ class ReplicaStateMachineTest {
             for (boolean isRunning : List.of(true, false)) {
                 var context = new ReplicaContext(hasLease, isRunning, Optional.of("kernel panic"));
                 for (var input : inputs()) {
-                    ServerSideInvariants.check(state, context, input, ReplicaStateMachine.decide(state, context, input));
+                    ServerSideInvariants.check(
+                            state,
+                            context,
+                            input,
+                            ReplicaStateMachine.decide(state, context, input));
                 }
             }
         }

@@ -15,7 +15,8 @@ class ComponentStateMachineTest {
     private ComponentStateMachine stateMachine = ComponentStateMachine.INITIAL;
 
     private static Component component(Kind kind, Health health) {
-        return new Component(kind, "component", health, health == Health.HEALTHY ? "" : "test failure");
+        return new Component(
+                kind, "component", health, health == Health.HEALTHY ? "" : "test failure");
     }
 
     private void submitReadings(Kind kind, Health health, int polls) {
@@ -52,7 +53,8 @@ class ComponentStateMachineTest {
     @Test
     void reportsOverheatingOnlyWhenSustained() {
         submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
-        submitReadings(Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.HOT_POLLS_THRESHOLD - 1);
+        submitReadings(
+                Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.HOT_POLLS_THRESHOLD - 1);
         assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
         submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
         submitReadings(Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.HOT_POLLS_THRESHOLD);
@@ -97,10 +99,16 @@ class ComponentStateMachineTest {
     void recoveryTimeResetsAfterLongHealthyPeriod() {
         for (int failure = 0; failure < 20; failure++) {
             submitReadings(Kind.UPLINK, Health.FAILED, 1);
-            submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
-            assertThat(reportedHealth()).as("recovered within the maximum delay").isEqualTo(Health.HEALTHY);
+            submitReadings(
+                    Kind.UPLINK,
+                    Health.HEALTHY,
+                    RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
+            assertThat(reportedHealth())
+                    .as("recovered within the maximum delay")
+                    .isEqualTo(Health.HEALTHY);
         }
-        submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
+        submitReadings(
+                Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
         submitReadings(Kind.UPLINK, Health.FAILED, 1);
         submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS);
         assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
@@ -143,17 +151,27 @@ class ComponentStateMachineTest {
 
     @Test
     void keepsFirstReasonWhileHealthIsUnchanged() {
-        stateMachine = stateMachine.onReadings(List.of(new Component(Kind.MEMORY, "mc0", Health.DEGRADED, "12")));
-        stateMachine = stateMachine.onReadings(List.of(new Component(Kind.MEMORY, "mc0", Health.DEGRADED, "13")));
-        assertThat(stateMachine.reportedComponents()).extracting(Component::reason).containsExactly("12");
+        stateMachine =
+                stateMachine.onReadings(
+                        List.of(new Component(Kind.MEMORY, "mc0", Health.DEGRADED, "12")));
+        stateMachine =
+                stateMachine.onReadings(
+                        List.of(new Component(Kind.MEMORY, "mc0", Health.DEGRADED, "13")));
+        assertThat(stateMachine.reportedComponents())
+                .extracting(Component::reason)
+                .containsExactly("12");
     }
 
     @Test
     void reportsLowSpaceWarningForHealthyDisk() {
         for (var reason : List.of("", "less than 10% free", "")) {
-            stateMachine = stateMachine.onReadings(List.of(new Component(Kind.DISK, "/srv", Health.HEALTHY, reason)));
+            stateMachine =
+                    stateMachine.onReadings(
+                            List.of(new Component(Kind.DISK, "/srv", Health.HEALTHY, reason)));
 
-            assertThat(stateMachine.reportedComponents()).extracting(Component::reason).containsExactly(reason);
+            assertThat(stateMachine.reportedComponents())
+                    .extracting(Component::reason)
+                    .containsExactly(reason);
         }
     }
 }

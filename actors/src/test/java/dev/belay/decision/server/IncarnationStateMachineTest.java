@@ -13,14 +13,14 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.ServerSideInvariants;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.server.IncarnationCommand.Reattach;
-import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.HoldLease;
 import dev.belay.decision.server.IncarnationCommand.Join;
+import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.Persist;
-import dev.belay.decision.server.IncarnationState.Reattaching;
-import dev.belay.decision.server.IncarnationState.Joining;
+import dev.belay.decision.server.IncarnationCommand.Reattach;
 import dev.belay.decision.server.IncarnationState.CleaningUp;
+import dev.belay.decision.server.IncarnationState.Joining;
+import dev.belay.decision.server.IncarnationState.Reattaching;
 import dev.belay.decision.server.IncarnationState.Serving;
 import dev.belay.model.Incarnation;
 import java.util.ArrayList;
@@ -44,7 +44,8 @@ class IncarnationStateMachineTest {
     @Test
     void persistsAdmissionBeforeRequestingLease() {
         assertThat(decide(new Joining(I1, true), new IncarnationInput.Admitted(I2)))
-                .isEqualTo(Transition.of(new Serving(I2), new Persist(I2, false), new HoldLease(I2)));
+                .isEqualTo(
+                        Transition.of(new Serving(I2), new Persist(I2, false), new HoldLease(I2)));
     }
 
     @Test
@@ -53,7 +54,9 @@ class IncarnationStateMachineTest {
         assertThat(cleaning.commands())
                 .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(I2));
         assertThat(decide(cleaning.state(), new IncarnationInput.CleanupCompleted()))
-                .isEqualTo(Transition.of(new Joining(I2, true), new Persist(I2, true), new Join(I2, true)));
+                .isEqualTo(
+                        Transition.of(
+                                new Joining(I2, true), new Persist(I2, true), new Join(I2, true)));
     }
 
     /**
@@ -76,7 +79,8 @@ class IncarnationStateMachineTest {
      */
     @Test
     void shutdownBeforeFirstAdmissionDefersDecisionAboutOldDisks() {
-        var finalCleanup = decide(new Joining(Incarnation.NONE, false), new IncarnationInput.Leave());
+        var finalCleanup =
+                decide(new Joining(Incarnation.NONE, false), new IncarnationInput.Leave());
         assertThat(finalCleanup.commands()).contains(new KillAllReplicas(Incarnation.NONE, false));
         assertThat(decide(finalCleanup.state(), new IncarnationInput.CleanupCompleted()).commands())
                 .doesNotHaveAnyElementsOfTypes(Persist.class);
@@ -144,7 +148,8 @@ class IncarnationStateMachineTest {
     @Test
     void ignoresLeaseRefusalForAnotherIncarnation() {
         for (var state : List.of(new Joining(I2, false), new Serving(I2))) {
-            assertThat(decide(state, new IncarnationInput.LeaseRefused(I1))).isEqualTo(Transition.of(state));
+            assertThat(decide(state, new IncarnationInput.LeaseRefused(I1)))
+                    .isEqualTo(Transition.of(state));
         }
         assertThat(decide(new Joining(I2, false), new IncarnationInput.LeaseRefused(I2)).commands())
                 .containsExactly(new Join(I2, false));
@@ -154,7 +159,10 @@ class IncarnationStateMachineTest {
     void acceptsCleanupCommandIfVmsMayStillBeRunning() {
         for (var lastIncarnationToClean : List.of(Incarnation.NONE, I2, I3)) {
             assertThat(
-                            decide(new Joining(I2, false), new IncarnationInput.CleanUp(lastIncarnationToClean, true))
+                            decide(
+                                            new Joining(I2, false),
+                                            new IncarnationInput.CleanUp(
+                                                    lastIncarnationToClean, true))
                                     .state())
                     .isEqualTo(new CleaningUp(I2, lastIncarnationToClean, true));
         }
@@ -184,10 +192,14 @@ class IncarnationStateMachineTest {
     void acceptsVmStartOnlyForCurrentIncarnation() {
         var start = new VmAction.StartReplica(runRight(E7, ALPHA, I2), SPEC, DiskHistory.NONE);
         for (var state : List.of(new Serving(I2), new Joining(I2, false))) {
-            assertThat(IncarnationStateMachine.acceptsCommand(state, start)).as("%s", state).isTrue();
+            assertThat(IncarnationStateMachine.acceptsCommand(state, start))
+                    .as("%s", state)
+                    .isTrue();
         }
         for (var state : List.of(new Serving(I1), new Serving(I3), new Joining(I2, true))) {
-            assertThat(IncarnationStateMachine.acceptsCommand(state, start)).as("%s", state).isFalse();
+            assertThat(IncarnationStateMachine.acceptsCommand(state, start))
+                    .as("%s", state)
+                    .isFalse();
         }
     }
 
@@ -200,7 +212,9 @@ class IncarnationStateMachineTest {
                         new Joining(I2, false),
                         new Joining(I2, true),
                         new IncarnationState.Leaving(I2))) {
-            assertThat(IncarnationStateMachine.acceptsCommand(state, stop)).as("%s", state).isTrue();
+            assertThat(IncarnationStateMachine.acceptsCommand(state, stop))
+                    .as("%s", state)
+                    .isTrue();
         }
         for (var state :
                 List.of(
@@ -208,7 +222,9 @@ class IncarnationStateMachineTest {
                         new CleaningUp(I2, I2, true),
                         new IncarnationState.FinalCleanup(I2, true),
                         new IncarnationState.Left(I2))) {
-            assertThat(IncarnationStateMachine.acceptsCommand(state, stop)).as("%s", state).isFalse();
+            assertThat(IncarnationStateMachine.acceptsCommand(state, stop))
+                    .as("%s", state)
+                    .isFalse();
         }
     }
 
@@ -257,7 +273,8 @@ class IncarnationStateMachineTest {
                             new VmAction.StartReplica(runRight, SPEC, DiskHistory.NONE),
                             new VmAction.StopReplica(runRight, true),
                             new VmAction.CheckRunning(runRight, SPEC.level()))) {
-                ServerSideInvariants.check(state, command, IncarnationStateMachine.acceptsCommand(state, command));
+                ServerSideInvariants.check(
+                        state, command, IncarnationStateMachine.acceptsCommand(state, command));
             }
         }
     }
@@ -286,14 +303,17 @@ class IncarnationStateMachineTest {
         var signedOff = new IncarnationState.Left(I2);
         assertThat(decide(signedOff, new IncarnationInput.Tick()))
                 .isEqualTo(Transition.of(signedOff, new IncarnationCommand.SignOff(I2)));
-        assertThat(decide(signedOff, new IncarnationInput.Admitted(I3))).isEqualTo(Transition.of(signedOff));
-        assertThat(decide(signedOff, new IncarnationInput.CleanUp(I2, true))).isEqualTo(Transition.of(signedOff));
+        assertThat(decide(signedOff, new IncarnationInput.Admitted(I3)))
+                .isEqualTo(Transition.of(signedOff));
+        assertThat(decide(signedOff, new IncarnationInput.CleanUp(I2, true)))
+                .isEqualTo(Transition.of(signedOff));
     }
 
     @Test
     void completesPendingCleanupBeforeSignOff() {
         var finalCleanup = decide(new CleaningUp(I1, I2, true), new IncarnationInput.Leave());
-        assertThat(finalCleanup).isEqualTo(Transition.of(new IncarnationState.FinalCleanup(I2, true)));
+        assertThat(finalCleanup)
+                .isEqualTo(Transition.of(new IncarnationState.FinalCleanup(I2, true)));
         var failed = decide(finalCleanup.state(), new IncarnationInput.CleanupFailed());
         assertThat(decide(failed.state(), new IncarnationInput.Tick()).commands())
                 .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(I2));

@@ -12,14 +12,17 @@ import org.junit.jupiter.api.Test;
 
 /** Tests how a node detects that it is cut off from all other servers. */
 class IsolationCheckTest {
-    private static final ServerLiveness.Moment NOW = new ServerLiveness.Moment(Duration.ZERO, Instant.EPOCH);
-    private static final ServerLiveness HEALTHY_SERVER = ServerLiveness.initial(NOW).withHeartbeatStatus(true, NOW);
+    private static final ServerLiveness.Moment NOW =
+            new ServerLiveness.Moment(Duration.ZERO, Instant.EPOCH);
+    private static final ServerLiveness HEALTHY_SERVER =
+            ServerLiveness.initial(NOW).withHeartbeatStatus(true, NOW);
     private static final ServerLiveness UNREACHABLE_SERVER =
             HEALTHY_SERVER.withProbeResults(SILENT, SILENT, NOW).withHeartbeatStatus(false, NOW);
 
     @Test
     void detectsIsolationBeforeAllHeartbeatsTimeOut() {
-        var servers = List.of(UNREACHABLE_SERVER, HEALTHY_SERVER.withProbeResults(SILENT, SILENT, NOW));
+        var servers =
+                List.of(UNREACHABLE_SERVER, HEALTHY_SERVER.withProbeResults(SILENT, SILENT, NOW));
 
         assertThat(IsolationCheck.isIsolated(false, servers)).isTrue();
         assertThat(IsolationCheck.isIsolated(true, servers)).isFalse();
@@ -30,7 +33,10 @@ class IsolationCheckTest {
         for (var result : List.of(ANSWERED, REFUSED)) {
             var respondingServer = HEALTHY_SERVER.withProbeResults(result, SILENT, NOW);
 
-            assertThat(IsolationCheck.isIsolated(false, List.of(UNREACHABLE_SERVER, respondingServer))).isFalse();
+            assertThat(
+                            IsolationCheck.isIsolated(
+                                    false, List.of(UNREACHABLE_SERVER, respondingServer)))
+                    .isFalse();
         }
     }
 }

@@ -39,7 +39,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * off.
  */
 class ServerDampingTest {
-    private static final FailureHistory QUARANTINED = new FailureHistory(3, List.of(1L, 2L, 3L), true);
+    private static final FailureHistory QUARANTINED =
+            new FailureHistory(3, List.of(1L, 2L, 3L), true);
 
     private ServerState state = LIVE;
     private List<ServerAction> actions = List.of();
@@ -61,7 +62,8 @@ class ServerDampingTest {
         return ((ServerState.Registered) state).failures();
     }
 
-    private static ServerInput.Lost lostInput(Incarnation incarnation, int unreachableCount, int serverCount) {
+    private static ServerInput.Lost lostInput(
+            Incarnation incarnation, int unreachableCount, int serverCount) {
         return new ServerInput.Lost(
                 incarnation,
                 List.of(),
@@ -107,7 +109,9 @@ class ServerDampingTest {
                             new ServerAction.NotifyVm(
                                     new VmName("new"),
                                     new VmInput.ReservationRefused(
-                                            ALPHA, E7, ServerExplanation.maintenanceReason(ALPHA))));
+                                            ALPHA,
+                                            E7,
+                                            ServerExplanation.maintenanceReason(ALPHA))));
 
             submit(new ServerInput.Reserve(WEB, E8, MEMORY_MIB));
             assertThat(actions)
@@ -159,7 +163,8 @@ class ServerDampingTest {
             submit(lostInput(I2, 1, 3));
 
             assertThat(actions).containsExactly(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
-            assertThat(ServerStateMachine.pendingActions(state)).containsExactly(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
+            assertThat(ServerStateMachine.pendingActions(state))
+                    .containsExactly(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
         }
 
         @Test
@@ -181,7 +186,8 @@ class ServerDampingTest {
                 assertThat(submit(new ServerInput.EndMaintenance())).isInstanceOf(Ignored.class);
             }
             state = ServerEventApplier.INITIAL_STATE;
-            assertThat(submit(new ServerInput.BeginMaintenance(false))).isInstanceOf(Rejected.class);
+            assertThat(submit(new ServerInput.BeginMaintenance(false)))
+                    .isInstanceOf(Rejected.class);
         }
     }
 
@@ -284,7 +290,8 @@ class ServerDampingTest {
 
             assertThat(submit(new ServerInput.CooledDown(I2))).isInstanceOf(Ignored.class);
             assertThat(failures().quarantined()).isTrue();
-            assertThat(ServerStateMachine.pendingActions(state)).containsExactly(new ServerAction.ScheduleCoolDown(I3));
+            assertThat(ServerStateMachine.pendingActions(state))
+                    .containsExactly(new ServerAction.ScheduleCoolDown(I3));
         }
 
         @Test
@@ -320,7 +327,9 @@ class ServerDampingTest {
             state = LIVE.with(new FailureHistory(5, List.of(4L, 5L), false));
 
             assertThat(ServerStateMachine.pendingActions(state))
-                    .containsExactly(new ServerAction.ScheduleFailureExpiry(4), new ServerAction.ScheduleFailureExpiry(5));
+                    .containsExactly(
+                            new ServerAction.ScheduleFailureExpiry(4),
+                            new ServerAction.ScheduleFailureExpiry(5));
         }
     }
 
@@ -329,7 +338,8 @@ class ServerDampingTest {
         @Test
         void recordsSuspensionOnceInsteadOfFencing() {
             submit(lostInput(I2, 2, 3));
-            assertThat(((Live) state).fencingSuspension()).hasValue(new ServerState.FencingSuspension(2, 3));
+            assertThat(((Live) state).fencingSuspension())
+                    .hasValue(new ServerState.FencingSuspension(2, 3));
 
             assertThat(submit(lostInput(I2, 2, 3))).isInstanceOf(Ignored.class);
         }

@@ -33,12 +33,15 @@ public final class ServerDecisionInvariants {
                                     ServerInput.Join.class,
                                     join -> {
                                         assertThat(join.cleanedUp()).isTrue();
-                                        assertThat(join.lastIncarnation()).isEqualTo(currentIncarnation);
+                                        assertThat(join.lastIncarnation())
+                                                .isEqualTo(currentIncarnation);
                                     });
                 }
                 case ServerEvent.FencingProved(_, var incarnation, _) -> {
                     assertThat(incarnation).isEqualTo(currentIncarnation);
-                    assertThat(isFencingProof(input, currentIncarnation)).as("%s is a fencing proof for %s", input, currentIncarnation).isTrue();
+                    assertThat(isFencingProof(input, currentIncarnation))
+                            .as("%s is a fencing proof for %s", input, currentIncarnation)
+                            .isTrue();
                     hasFencingProof = true;
                 }
                 case ServerEvent.FencingProofVoided(_, var incarnation, _) -> {
@@ -73,20 +76,24 @@ public final class ServerDecisionInvariants {
                                 assertThat(admittedServer.admits(join.bootId(), join.terms()))
                                         .as("admission %s matches request %s", admittedServer, join)
                                         .isTrue();
-                                assertThat(admittedServer.admits("boot-other", join.terms())).isFalse();
+                                assertThat(admittedServer.admits("boot-other", join.terms()))
+                                        .isFalse();
                             });
         }
     }
 
     private static boolean isFencingProof(ServerInput input, Incarnation incarnation) {
         return switch (input) {
-            case ServerInput.LeaseExpired(var expiredIncarnation, _, _, _) -> expiredIncarnation.equals(incarnation);
+            case ServerInput.LeaseExpired(var expiredIncarnation, _, _, _) ->
+                    expiredIncarnation.equals(incarnation);
             case ServerInput.FenceAgentFinished(var fencedIncarnation, var isPoweredOff, _) ->
                     isPoweredOff && fencedIncarnation.equals(incarnation);
-            case ServerInput.SignedOff(var signedOffIncarnation) -> signedOffIncarnation.equals(incarnation);
+            case ServerInput.SignedOff(var signedOffIncarnation) ->
+                    signedOffIncarnation.equals(incarnation);
             case ServerInput.ConfirmOff(var confirmedIncarnation, var isReachable) ->
                     !isReachable && confirmedIncarnation.equals(incarnation);
-            case ServerInput.Join join -> join.cleanedUp() && join.lastIncarnation().equals(incarnation);
+            case ServerInput.Join join ->
+                    join.cleanedUp() && join.lastIncarnation().equals(incarnation);
             default -> false;
         };
     }

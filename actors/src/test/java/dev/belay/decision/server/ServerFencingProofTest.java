@@ -5,11 +5,11 @@ import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.LEASE_TERMS;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NO_CARRIER;
 import static dev.belay.decision.Samples.OTHER_QEMU;
 import static dev.belay.decision.Samples.QEMU;
-import static dev.belay.decision.Samples.LEASE_TERMS;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyServerEvents;
 import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
@@ -42,7 +42,8 @@ import org.junit.jupiter.params.provider.EnumSource;
  * VM. Also tests which status reports from a server are stored.
  */
 class ServerFencingProofTest {
-    private static final ServerInput AGENT_CONFIRMED_OFF = new ServerInput.FenceAgentFinished(I2, true, "off");
+    private static final ServerInput AGENT_CONFIRMED_OFF =
+            new ServerInput.FenceAgentFinished(I2, true, "off");
     private static final ServerInput OPERATOR_CONFIRMED_OFF = new ServerInput.ConfirmOff(I2, false);
 
     private static Fenced fencedBy(FencingProof.Kind kind) {
@@ -54,12 +55,14 @@ class ServerFencingProofTest {
         return ServerStateMachine.decide(ALPHA, state, AT, input);
     }
 
-    private static Accepted<ServerEvent, ServerAction> decideAccepted(ServerState state, ServerInput input) {
+    private static Accepted<ServerEvent, ServerAction> decideAccepted(
+            ServerState state, ServerInput input) {
         return (Accepted<ServerEvent, ServerAction>) decide(state, input);
     }
 
     private static ServerInput.Join joinWithQemu(boolean isCleanedUp, QemuInfo qemu) {
-        return new ServerInput.Join("boot-b", 4096, I2, isCleanedUp, LEASE_TERMS, Optional.of(qemu));
+        return new ServerInput.Join(
+                "boot-b", 4096, I2, isCleanedUp, LEASE_TERMS, Optional.of(qemu));
     }
 
     /**
@@ -123,7 +126,8 @@ class ServerFencingProofTest {
         assertThat(decide(FENCED, join("boot-b", I2, false)))
                 .isEqualTo(
                         new Accepted<>(
-                                List.of(), List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+                                List.of(),
+                                List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
     }
 
     @Test
@@ -131,7 +135,11 @@ class ServerFencingProofTest {
         var failed =
                 applyServerEvents(
                         FENCING,
-                        decideAccepted(FENCING, new ServerInput.FenceAgentFinished(I2, false, "agent error")).events());
+                        decideAccepted(
+                                        FENCING,
+                                        new ServerInput.FenceAgentFinished(
+                                                I2, false, "agent error"))
+                                .events());
 
         assertThat(decide(failed, AGENT_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
         assertThat(decideAccepted(FENCING, AGENT_CONFIRMED_OFF).events())
@@ -142,7 +150,8 @@ class ServerFencingProofTest {
 
     @ParameterizedTest
     @CsvSource({"boot-b,CLEANED", "boot-c,REBOOTED"})
-    void rejoinAfterCleanupProvesFencingOfPreviousIncarnation(String bootId, FencingProof.Kind kind) {
+    void rejoinAfterCleanupProvesFencingOfPreviousIncarnation(
+            String bootId, FencingProof.Kind kind) {
         var decision = decideAccepted(LIVE, join(bootId, I2, true));
 
         assertThat(decision.events())
@@ -179,13 +188,23 @@ class ServerFencingProofTest {
 
         @Test
         void storesMissingPrerequisitesOnlyWhenChanged() {
-            var prerequisitesReport = new ServerInput.MissingPrerequisitesReported(I2, Map.of(WEB, "no bridge 'br7'"));
+            var prerequisitesReport =
+                    new ServerInput.MissingPrerequisitesReported(
+                            I2, Map.of(WEB, "no bridge 'br7'"));
             var decision = decideAccepted(LIVE, prerequisitesReport);
 
             assertThat(decision.events())
-                    .containsExactly(new ServerEvent.MissingPrerequisitesChanged(AT, prerequisitesReport.missingPrerequisites()));
-            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), prerequisitesReport)).isTrue();
-            assertThat(isIgnored(LIVE, new ServerInput.MissingPrerequisitesReported(I1, prerequisitesReport.missingPrerequisites()))).isTrue();
+                    .containsExactly(
+                            new ServerEvent.MissingPrerequisitesChanged(
+                                    AT, prerequisitesReport.missingPrerequisites()));
+            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), prerequisitesReport))
+                    .isTrue();
+            assertThat(
+                            isIgnored(
+                                    LIVE,
+                                    new ServerInput.MissingPrerequisitesReported(
+                                            I1, prerequisitesReport.missingPrerequisites())))
+                    .isTrue();
         }
 
         @Test

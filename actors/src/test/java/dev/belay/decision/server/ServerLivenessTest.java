@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Evidence;
 import dev.belay.decision.server.ServerLiveness.ConnectResult;
-import dev.belay.decision.server.ServerLiveness.Timeouts;
 import dev.belay.decision.server.ServerLiveness.Moment;
+import dev.belay.decision.server.ServerLiveness.Timeouts;
 import dev.belay.decision.server.ServerLiveness.Verdict;
 import dev.belay.model.ServerName;
 import java.time.Duration;
@@ -48,7 +48,8 @@ class ServerLivenessTest {
         }
 
         /** Records the same probe results every 100 ms. */
-        Timeline probeRepeatedly(long from, long to, ConnectResult nodeResult, ConnectResult replicaResult) {
+        Timeline probeRepeatedly(
+                long from, long to, ConnectResult nodeResult, ConnectResult replicaResult) {
             for (long at = from; at <= to; at += 100) {
                 probe(at, nodeResult, replicaResult);
             }
@@ -79,7 +80,10 @@ class ServerLivenessTest {
                 if (nodeResult == ConnectResult.REFUSED && replicaResult == ConnectResult.REFUSED) {
                     continue;
                 }
-                assertThat(Timeline.ofHealthyServer().probeRepeatedly(1000, 60_000, nodeResult, replicaResult).verdictAt(60_000))
+                assertThat(
+                                Timeline.ofHealthyServer()
+                                        .probeRepeatedly(1000, 60_000, nodeResult, replicaResult)
+                                        .verdictAt(60_000))
                         .as("%s %s", nodeResult, replicaResult)
                         .isEqualTo(Verdict.Healthy.class);
             }
@@ -90,7 +94,9 @@ class ServerLivenessTest {
     class WhenBothPortsRefuseConnections {
         @Test
         void isLostAfterSecondProbeEvenBeforeHeartbeatTimeout() {
-            var timeline = Timeline.ofHealthyServer().probe(1000, ConnectResult.REFUSED, ConnectResult.REFUSED);
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .probe(1000, ConnectResult.REFUSED, ConnectResult.REFUSED);
             assertThat(timeline.verdictAt(1000)).isEqualTo(Verdict.Healthy.class);
             timeline.probe(1050, ConnectResult.REFUSED, ConnectResult.REFUSED);
             assertThat(timeline.verdictAt(1050)).isEqualTo(Verdict.Lost.class);
@@ -104,7 +110,8 @@ class ServerLivenessTest {
         void serverWithoutVmsGetsRestartGracePeriod() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .probeRepeatedly(1000, 1800, ConnectResult.REFUSED, ConnectResult.REFUSED)
+                            .probeRepeatedly(
+                                    1000, 1800, ConnectResult.REFUSED, ConnectResult.REFUSED)
                             .heartbeats(1800, false);
             assertThat(timeline.verdictWithoutVmsAt(1800)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictWithoutVmsAt(3501)).isEqualTo(Verdict.Lost.class);
@@ -115,7 +122,8 @@ class ServerLivenessTest {
             var timeline =
                     new Timeline()
                             .heartbeats(0, false)
-                            .probeRepeatedly(0, 15_000, ConnectResult.REFUSED, ConnectResult.REFUSED);
+                            .probeRepeatedly(
+                                    0, 15_000, ConnectResult.REFUSED, ConnectResult.REFUSED);
             assertThat(timeline.verdictAt(15_000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(15_001)).isEqualTo(Verdict.Lost.class);
         }
@@ -137,14 +145,20 @@ class ServerLivenessTest {
 
         @Test
         void absenceTimeoutDoesNotShortenRestartGracePeriod() {
-            var longRestartTimeouts = new Timeouts(TIMEOUTS.silent(), Duration.ofSeconds(60), TIMEOUTS.absent());
+            var longRestartTimeouts =
+                    new Timeouts(TIMEOUTS.silent(), Duration.ofSeconds(60), TIMEOUTS.absent());
             var timeline =
                     Timeline.ofHealthyServer()
-                            .probeRepeatedly(1000, 61_000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .probeRepeatedly(
+                                    1000, 61_000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
                             .heartbeats(1800, false);
-            assertThat(timeline.liveness.evaluate(Duration.ofMillis(61_000), true, longRestartTimeouts))
+            assertThat(
+                            timeline.liveness.evaluate(
+                                    Duration.ofMillis(61_000), true, longRestartTimeouts))
                     .isInstanceOf(Verdict.Wait.class);
-            assertThat(timeline.liveness.evaluate(Duration.ofMillis(61_001), true, longRestartTimeouts))
+            assertThat(
+                            timeline.liveness.evaluate(
+                                    Duration.ofMillis(61_001), true, longRestartTimeouts))
                     .isInstanceOf(Verdict.Lost.class);
         }
 
@@ -152,23 +166,27 @@ class ServerLivenessTest {
         void respondingProcessGetsTimeToRejoin() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .probeRepeatedly(1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .probeRepeatedly(
+                                    1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
                             .heartbeats(1800, false)
-                            .probeRepeatedly(2100, 16_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                            .probeRepeatedly(
+                                    2100, 16_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
             // The timeout covers the time that two nodes may need to reconnect after a long
             // partition.
             assertThat(timeline.verdictAt(152_100)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(152_101)).isEqualTo(Verdict.Lost.class);
             assertThat(timeline.evidence())
                     .contains("node process on alpha responds but has not joined the cluster");
-            assertThat(timeline.heartbeats(152_200, true).verdictAt(152_200)).isEqualTo(Verdict.Healthy.class);
+            assertThat(timeline.heartbeats(152_200, true).verdictAt(152_200))
+                    .isEqualTo(Verdict.Healthy.class);
         }
 
         @Test
         void restartedProcessMayBeBrieflyUnresponsive() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .probeRepeatedly(1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .probeRepeatedly(
+                                    1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
                             .heartbeats(1800, false)
                             .probe(2100, ConnectResult.ANSWERED, ConnectResult.SILENT)
                             .probe(2600, ConnectResult.SILENT, ConnectResult.SILENT);
@@ -196,7 +214,8 @@ class ServerLivenessTest {
             var timeline =
                     Timeline.ofHealthyServer()
                             .heartbeats(1000, false)
-                            .probeRepeatedly(1000, 40_000, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                            .probeRepeatedly(
+                                    1000, 40_000, ConnectResult.ANSWERED, ConnectResult.SILENT)
                             .probe(40_100, ConnectResult.SILENT, ConnectResult.SILENT);
             assertThat(timeline.verdictAt(40_100)).isEqualTo(Verdict.Wait.class);
             timeline.probeRepeatedly(40_200, 42_000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
@@ -208,7 +227,8 @@ class ServerLivenessTest {
         void processThatKeepsRestartingToRejoinIsEventuallyLost() {
             var timeline = Timeline.ofHealthyServer().heartbeats(1000, false);
             for (long at = 1000; at < 200_000; at += 40_000) {
-                timeline.probeRepeatedly(at, at + 39_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                timeline.probeRepeatedly(
+                        at, at + 39_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
                 timeline.probe(at + 39_100, ConnectResult.REFUSED, ConnectResult.ANSWERED);
                 assertThat(timeline.verdictAt(at + 39_100))
                         .isEqualTo(at < 160_000 ? Verdict.Wait.class : Verdict.Lost.class);
@@ -220,9 +240,11 @@ class ServerLivenessTest {
             var timeline =
                     Timeline.ofHealthyServer()
                             .heartbeats(1000, false)
-                            .probeRepeatedly(1000, 3000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .probeRepeatedly(
+                                    1000, 3000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
                             .probe(3100, ConnectResult.ANSWERED, ConnectResult.SILENT)
-                            .probeRepeatedly(3200, 4000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+                            .probeRepeatedly(
+                                    3200, 4000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
             assertThat(timeline.verdictAt(4000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(5701)).isEqualTo(Verdict.Lost.class);
         }
@@ -249,7 +271,8 @@ class ServerLivenessTest {
             var timeline =
                     Timeline.ofHealthyServer()
                             .heartbeats(1000, false)
-                            .probeRepeatedly(1000, 9000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                            .probeRepeatedly(
+                                    1000, 9000, ConnectResult.ANSWERED, ConnectResult.SILENT);
             assertThat(timeline.verdictAt(9000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.liveness.unresponsiveSince()).isEmpty();
         }
@@ -294,7 +317,9 @@ class ServerLivenessTest {
         assertThat(timeline.verdictAt(62_000)).isEqualTo(Verdict.Wait.class);
         timeline.probeRepeatedly(62_100, 75_100, ConnectResult.ANSWERED, ConnectResult.SILENT)
                 .probe(75_100, ConnectResult.SILENT, ConnectResult.SILENT);
-        assertThat(timeline.verdictAt(77_600)).as("one slow reply does not mean the server is lost").isEqualTo(Verdict.Wait.class);
+        assertThat(timeline.verdictAt(77_600))
+                .as("one slow reply does not mean the server is lost")
+                .isEqualTo(Verdict.Wait.class);
         assertThat(timeline.verdictAt(77_601)).isEqualTo(Verdict.Lost.class);
     }
 
@@ -308,14 +333,19 @@ class ServerLivenessTest {
                                                         Stream.of(ConnectResult.values())
                                                                 .map(replicaResult ->
                                                                         Arguments.of(
-                                                                                wasUp, hasHeartbeats, nodeResult,
+                                                                                wasUp,
+                                                                                hasHeartbeats,
+                                                                                nodeResult,
                                                                                 replicaResult)))));
     }
 
     @ParameterizedTest
     @MethodSource("allObservations")
     void serverIsLostAfterTimeoutButNeverAfterSingleProbe(
-            boolean wasUp, boolean hasHeartbeats, ConnectResult nodeResult, ConnectResult replicaResult) {
+            boolean wasUp,
+            boolean hasHeartbeats,
+            ConnectResult nodeResult,
+            ConnectResult replicaResult) {
         var timeline = wasUp ? Timeline.ofHealthyServer() : new Timeline();
         timeline.heartbeats(1000, hasHeartbeats).probe(1000, nodeResult, replicaResult);
         assertThat(timeline.verdictAt(1000)).isNotEqualTo(Verdict.Lost.class);

@@ -46,7 +46,9 @@ public class ServerStateMachineTest {
             new Server(ALPHA, I2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
     static final ServerAction AWAIT_LEASE_EXPIRY =
             new ServerAction.AwaitLeaseExpiry(
-                    I2, ServerAction.AwaitLeaseExpiry.FENCED, Optional.of(Samples.LEASE_TERMS.expiryWait()));
+                    I2,
+                    ServerAction.AwaitLeaseExpiry.FENCED,
+                    Optional.of(Samples.LEASE_TERMS.expiryWait()));
     public static final Live LIVE = live(Map.of(WEB, new Reservation(E7, MEMORY_MIB)));
     public static final Fencing FENCING =
             new Fencing(SERVER, List.of(WEB), List.of(), Optional.empty(), FailureHistory.NONE);
@@ -79,14 +81,16 @@ public class ServerStateMachineTest {
 
     private static ServerInput.Join join(
             String bootId, Incarnation incarnation, boolean isCleanedUp, LeaseTerms terms) {
-        return new ServerInput.Join(bootId, 4096, incarnation, isCleanedUp, terms, Optional.empty());
+        return new ServerInput.Join(
+                bootId, 4096, incarnation, isCleanedUp, terms, Optional.empty());
     }
 
     private static Server server(Incarnation incarnation, String bootId) {
         return new Server(ALPHA, incarnation, bootId, 4096, Optional.of(Samples.LEASE_TERMS));
     }
 
-    private static ServerInput.Lost lostInput(Incarnation incarnation, int vanishedServers, int totalServers) {
+    private static ServerInput.Lost lostInput(
+            Incarnation incarnation, int vanishedServers, int totalServers) {
         return new ServerInput.Lost(
                 incarnation,
                 List.of(),
@@ -121,7 +125,10 @@ public class ServerStateMachineTest {
     @Nested
     class WhenFenceAgentConfirmedPowerOff {
         private static final Fenced FENCED_BY_AGENT =
-                new Fenced(SERVER, new FencingProof(FencingProof.Kind.AGENT, "off", AT), FailureHistory.NONE);
+                new Fenced(
+                        SERVER,
+                        new FencingProof(FencingProof.Kind.AGENT, "off", AT),
+                        FailureHistory.NONE);
 
         private final ServerState stateWithVoidedProof =
                 Samples.applyServerEvents(
@@ -136,12 +143,16 @@ public class ServerStateMachineTest {
                             ((Accepted<ServerEvent, ServerAction>)
                                             decide(FENCED_BY_AGENT, join("boot-b", I2, false)))
                                     .actions())
-                    .containsExactly(AWAIT_LEASE_EXPIRY, new ServerAction.RequestCleanup(ALPHA, I2, true));
+                    .containsExactly(
+                            AWAIT_LEASE_EXPIRY, new ServerAction.RequestCleanup(ALPHA, I2, true));
             assertThat(stateWithVoidedProof).isInstanceOf(Fencing.class);
             assertThat(ServerStateMachine.pendingActions(stateWithVoidedProof))
                     .as("the fence agent is not called again")
                     .containsExactly(AWAIT_LEASE_EXPIRY);
-            assertThat(decide(stateWithVoidedProof, new ServerInput.QueryIncarnationStatus(WEB, I2)))
+            assertThat(
+                            decide(
+                                    stateWithVoidedProof,
+                                    new ServerInput.QueryIncarnationStatus(WEB, I2)))
                     .as("reply to a VM that has not restarted elsewhere yet")
                     .isEqualTo(
                             accepted(
@@ -151,12 +162,16 @@ public class ServerStateMachineTest {
                                                     new VmInput.ServerLost(
                                                             ALPHA,
                                                             I2,
-                                                            ((Fencing) stateWithVoidedProof).evidence())))));
+                                                            ((Fencing) stateWithVoidedProof)
+                                                                    .evidence())))));
         }
 
         @Test
         void distrustsFenceAgentAfterItsProofWasVoided() {
-            assertThat(decide(stateWithVoidedProof, new ServerInput.FenceAgentFinished(I2, true, "off")))
+            assertThat(
+                            decide(
+                                    stateWithVoidedProof,
+                                    new ServerInput.FenceAgentFinished(I2, true, "off")))
                     .isInstanceOf(Ignored.class);
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
@@ -167,7 +182,8 @@ public class ServerStateMachineTest {
                                             ServerAction.AwaitLeaseExpiry.FENCED,
                                             "lease expired",
                                             Optional.empty()));
-            assertThat(Samples.applyServerEvents(stateWithVoidedProof, decision.events())).isInstanceOf(Fenced.class);
+            assertThat(Samples.applyServerEvents(stateWithVoidedProof, decision.events()))
+                    .isInstanceOf(Fenced.class);
         }
 
         /** A reboot or a confirmed cleanup also proves that the old incarnation runs nothing. */
@@ -181,7 +197,8 @@ public class ServerStateMachineTest {
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
                             decide(FENCED_BY_AGENT, join("boot-b", I2, true));
-            assertThat(Samples.applyServerEvents(FENCED_BY_AGENT, decision.events())).isInstanceOf(Live.class);
+            assertThat(Samples.applyServerEvents(FENCED_BY_AGENT, decision.events()))
+                    .isInstanceOf(Live.class);
         }
     }
 
@@ -247,8 +264,13 @@ public class ServerStateMachineTest {
                             accepted(
                                     List.of(),
                                     List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
-            nodeState = IncarnationStateMachine.decide(nodeState, new IncarnationInput.CleanUp(I2, false)).state();
-            var afterCleanup = IncarnationStateMachine.decide(nodeState, new IncarnationInput.CleanupCompleted());
+            nodeState =
+                    IncarnationStateMachine.decide(
+                                    nodeState, new IncarnationInput.CleanUp(I2, false))
+                            .state();
+            var afterCleanup =
+                    IncarnationStateMachine.decide(
+                            nodeState, new IncarnationInput.CleanupCompleted());
             assertThat(afterCleanup.commands()).contains(new IncarnationCommand.Join(I2, true));
 
             assertThat(decide(LIVE, join("boot-c", I2, true)))
@@ -296,13 +318,16 @@ public class ServerStateMachineTest {
 
         @Test
         void suspendsFencingWhenMostServersAreLost() {
-            for (var lost : List.of(lostInput(I2, 2, 2), lostInput(I2, 2, 3), lostInput(I2, 3, 5))) {
+            for (var lost :
+                    List.of(lostInput(I2, 2, 2), lostInput(I2, 2, 3), lostInput(I2, 3, 5))) {
                 assertThat(decide(LIVE, lost))
                         .isEqualTo(
                                 accepted(
                                         List.of(
                                                 new ServerEvent.FencingSuspended(
-                                                        AT, lost.vanishedServers(), lost.totalServers())),
+                                                        AT,
+                                                        lost.vanishedServers(),
+                                                        lost.totalServers())),
                                         List.of()));
             }
         }
@@ -366,7 +391,9 @@ public class ServerStateMachineTest {
         private static final LeaseTerms LONGER_LEASE_TERMS = Samples.LONGER_LEASE_TERMS;
         private static final LeaseTerms SHORTER_LEASE_TERMS =
                 new LeaseTerms(
-                        Duration.ofSeconds(1), Samples.LEASE_TERMS.renewal(), Samples.LEASE_TERMS.margin());
+                        Duration.ofSeconds(1),
+                        Samples.LEASE_TERMS.renewal(),
+                        Samples.LEASE_TERMS.margin());
 
         private ServerState state = LIVE;
         private List<ServerAction> actions = List.of();
@@ -399,7 +426,9 @@ public class ServerStateMachineTest {
         void recordsLongerTermsOfRestartedProcess() {
             submit(join("boot-b", I2, false, LONGER_LEASE_TERMS));
 
-            assertThat(actions).first().isEqualTo(new ServerAction.NotifyAdmitted(SERVER.with(LONGER_LEASE_TERMS)));
+            assertThat(actions)
+                    .first()
+                    .isEqualTo(new ServerAction.NotifyAdmitted(SERVER.with(LONGER_LEASE_TERMS)));
             assertLeaseWaitUses(I2, LONGER_LEASE_TERMS);
         }
 
@@ -474,7 +503,10 @@ public class ServerStateMachineTest {
 
         @Test
         void fenceAgentFailureDoesNotProveFencing() {
-            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(I2, false, "no response")))
+            assertThat(
+                            decide(
+                                    FENCING,
+                                    new ServerInput.FenceAgentFinished(I2, false, "no response")))
                     .isEqualTo(
                             accepted(
                                     List.of(new ServerEvent.FenceAgentFailed(AT, "no response")),
@@ -504,7 +536,8 @@ public class ServerStateMachineTest {
         void recoveryRestartsWaitForLeaseExpiry() {
             assertThat(ServerStateMachine.pendingActions(FENCING))
                     .containsExactly(
-                            AWAIT_LEASE_EXPIRY, notifyVm(new VmInput.ServerLost(ALPHA, I2, List.of())));
+                            AWAIT_LEASE_EXPIRY,
+                            notifyVm(new VmInput.ServerLost(ALPHA, I2, List.of())));
         }
     }
 
@@ -547,8 +580,11 @@ public class ServerStateMachineTest {
                 .isInstanceOfSatisfying(
                         Fenced.class,
                         signedOff -> {
-                            assertThat(signedOff.proof().kind()).isEqualTo(FencingProof.Kind.CLEANED);
-                            assertThat(signedOff.failures()).as("a graceful shutdown is not a failure").isEqualTo(FailureHistory.NONE);
+                            assertThat(signedOff.proof().kind())
+                                    .isEqualTo(FencingProof.Kind.CLEANED);
+                            assertThat(signedOff.failures())
+                                    .as("a graceful shutdown is not a failure")
+                                    .isEqualTo(FailureHistory.NONE);
                         });
         assertThat(decide(LIVE, new ServerInput.SignedOff(I1))).isInstanceOf(Ignored.class);
         assertThat(

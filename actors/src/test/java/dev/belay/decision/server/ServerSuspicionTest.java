@@ -18,10 +18,10 @@ import dev.belay.decision.FencingProof;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput.FencingMode;
-import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Fencing;
 import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import java.util.List;
@@ -37,15 +37,29 @@ import org.junit.jupiter.api.Test;
 class ServerSuspicionTest {
     private static final List<Evidence> EVIDENCE =
             List.of(new Evidence(AT, "witness", "no heartbeats from alpha"));
-    private static final ServerInput.Lost LOST = lostInput(1, true, false, FencingMode.AFTER_LEASE_EXPIRY, 7);
+    private static final ServerInput.Lost LOST =
+            lostInput(1, true, false, FencingMode.AFTER_LEASE_EXPIRY, 7);
     private static final Suspect SUSPECT = new Suspect(LIVE, 7, EVIDENCE);
 
     private static ServerInput.Lost lostInput(
-            int unreachableCount, boolean armed, boolean onlyUnreachablePairs, FencingMode mode, long suspicionNumber) {
-        return new ServerInput.Lost(I2, EVIDENCE, unreachableCount, 2, armed, onlyUnreachablePairs, mode, suspicionNumber);
+            int unreachableCount,
+            boolean armed,
+            boolean onlyUnreachablePairs,
+            FencingMode mode,
+            long suspicionNumber) {
+        return new ServerInput.Lost(
+                I2,
+                EVIDENCE,
+                unreachableCount,
+                2,
+                armed,
+                onlyUnreachablePairs,
+                mode,
+                suspicionNumber);
     }
 
-    private static ServerInput.LeaseExpired leaseExpired(long suspicionNumber, Optional<ServerInput.Lost> recheck) {
+    private static ServerInput.LeaseExpired leaseExpired(
+            long suspicionNumber, Optional<ServerInput.Lost> recheck) {
         return new ServerInput.LeaseExpired(I2, suspicionNumber, "lease expired", recheck);
     }
 
@@ -70,12 +84,14 @@ class ServerSuspicionTest {
         assertThat(stateAfter(LIVE, LOST)).isEqualTo(SUSPECT);
         assertThat(actions(LIVE, LOST))
                 .containsExactly(
-                        new ServerAction.AwaitLeaseExpiry(I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
+                        new ServerAction.AwaitLeaseExpiry(
+                                I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
     }
 
     @Test
     void serverKnownToBeDeadIsFencedImmediately() {
-        assertThat(stateAfter(LIVE, lostInput(1, true, false, FencingMode.AT_ONCE, 7))).isInstanceOf(Fencing.class);
+        assertThat(stateAfter(LIVE, lostInput(1, true, false, FencingMode.AT_ONCE, 7)))
+                .isInstanceOf(Fencing.class);
         assertThat(stateAfter(SUSPECT, lostInput(1, true, false, FencingMode.AT_ONCE, 9)))
                 .isInstanceOf(Fencing.class);
     }
@@ -101,7 +117,8 @@ class ServerSuspicionTest {
         var fenced = (Fenced) stateAfter(SUSPECT, leaseExpired(7, recheck));
 
         assertThat(fenced.server()).isEqualTo(SERVER);
-        assertThat(fenced.proof()).isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT));
+        assertThat(fenced.proof())
+                .isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT));
         assertThat(actions(SUSPECT, leaseExpired(7, recheck)))
                 .containsSubsequence(
                         new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(ALPHA, I2, EVIDENCE)),
@@ -114,7 +131,8 @@ class ServerSuspicionTest {
 
     @Test
     void callsFenceAgentWhenLeaseExpiryIsNotEnough() {
-        var recheck = Optional.of(lostInput(1, true, false, FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY, 8));
+        var recheck =
+                Optional.of(lostInput(1, true, false, FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY, 8));
         assertThat(actions(SUSPECT, leaseExpired(7, recheck)))
                 .contains(new ServerAction.CallFenceAgent(ALPHA, I2));
     }
@@ -135,9 +153,12 @@ class ServerSuspicionTest {
                         lostInput(1, false, false, FencingMode.AFTER_LEASE_EXPIRY, 8),
                         lostInput(1, true, true, FencingMode.AFTER_LEASE_EXPIRY, 8))) {
             assertThat(stateAfter(SUSPECT, leaseExpired(7, Optional.of(recheck)))).isEqualTo(LIVE);
-            assertThat(stateAfter(SUSPECT, recheck)).as("without waiting for lease expiry").isEqualTo(LIVE);
+            assertThat(stateAfter(SUSPECT, recheck))
+                    .as("without waiting for lease expiry")
+                    .isEqualTo(LIVE);
         }
-        var suspended = (Live) stateAfter(SUSPECT, lostInput(2, true, false, FencingMode.AT_ONCE, 8));
+        var suspended =
+                (Live) stateAfter(SUSPECT, lostInput(2, true, false, FencingMode.AT_ONCE, 8));
         assertThat(suspended.fencingSuspension()).isPresent();
     }
 
@@ -161,6 +182,7 @@ class ServerSuspicionTest {
     void recoveryRestartsWaitForLeaseExpiry() {
         assertThat(ServerStateMachine.pendingActions(SUSPECT))
                 .containsExactly(
-                        new ServerAction.AwaitLeaseExpiry(I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
+                        new ServerAction.AwaitLeaseExpiry(
+                                I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
     }
 }

@@ -43,7 +43,9 @@ class StartQueueTest {
 
     private List<String> apply(Transition<StartQueue, StartReplica> transition) {
         queue = transition.state();
-        return transition.commands().stream().map(command -> command.runRight().vm().value()).toList();
+        return transition.commands().stream()
+                .map(command -> command.runRight().vm().value())
+                .toList();
     }
 
     private List<String> enqueue(StartReplica command) {
@@ -87,7 +89,9 @@ class StartQueueTest {
         enqueue(startCommand("low", 1));
 
         assertThat(enqueue(startCommand("high", 100))).containsExactly("high");
-        assertThat(enqueue(startCommand("highest", 200))).as("concurrency is capped at twice the limit").isEmpty();
+        assertThat(enqueue(startCommand("highest", 200)))
+                .as("concurrency is capped at twice the limit")
+                .isEmpty();
         assertThat(finish(startCommand("low", 1))).containsExactly("highest");
     }
 
@@ -110,7 +114,9 @@ class StartQueueTest {
         now = now.plus(HALF_TIMEOUT);
 
         assertThat(apply(queue.dispatch(now))).containsExactly("web");
-        assertThat(enqueue(startCommand("stuck", 5))).as("repeated command").containsExactly("stuck");
+        assertThat(enqueue(startCommand("stuck", 5)))
+                .as("repeated command")
+                .containsExactly("stuck");
         assertThat(enqueue(startCommand("db", 5))).isEmpty();
     }
 
@@ -128,7 +134,9 @@ class StartQueueTest {
         assertThat(waitingVms()).containsExactly("a", "b");
         assertThat(enqueue(startCommand("web", 5))).containsExactly("web");
         finish(startCommand("web", 5));
-        assertThat(enqueue(startCommand("web", 5))).as("repeated because the reply was lost").containsExactly("web");
+        assertThat(enqueue(startCommand("web", 5)))
+                .as("repeated because the reply was lost")
+                .containsExactly("web");
         assertThat(waitingVms()).containsExactly("b");
     }
 
@@ -152,7 +160,8 @@ class StartQueueTest {
 
         assertThat(apply(queue.cancel(startCommand("a", 5).runRight(), now))).isEmpty();
         assertThat(waitingVms()).containsExactly("b");
-        assertThat(apply(queue.cancel(startCommand("web", 5).runRight(), now))).containsExactly("b");
+        assertThat(apply(queue.cancel(startCommand("web", 5).runRight(), now)))
+                .containsExactly("b");
     }
 
     @Test
@@ -198,7 +207,8 @@ class StartQueueTest {
                 for (var started : transition.commands()) {
                     assertThat(queue.waiting())
                             .as("seed %d", seed)
-                            .allMatch(queued -> queued.spec().priority() <= started.spec().priority());
+                            .allMatch(queued ->
+                                    queued.spec().priority() <= started.spec().priority());
                 }
             }
             assertThat(startedCount).as("seed %d", seed).isEqualTo(20);

@@ -3,14 +3,14 @@ package dev.belay.decision.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component.Health;
-import dev.belay.decision.server.UplinkFailoverCommand.RequestUplink;
+import dev.belay.decision.server.UplinkFailoverCommand.Prepare;
 import dev.belay.decision.server.UplinkFailoverCommand.ReleaseUplink;
+import dev.belay.decision.server.UplinkFailoverCommand.RequestUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.RerouteGuests;
 import dev.belay.decision.server.UplinkFailoverCommand.RestoreGuestRoute;
-import dev.belay.decision.server.UplinkFailoverCommand.Prepare;
-import dev.belay.decision.server.UplinkFailoverState.Rerouted;
-import dev.belay.decision.server.UplinkFailoverState.Requesting;
 import dev.belay.decision.server.UplinkFailoverState.Direct;
+import dev.belay.decision.server.UplinkFailoverState.Requesting;
+import dev.belay.decision.server.UplinkFailoverState.Rerouted;
 import dev.belay.model.ServerName;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,7 +48,9 @@ class UplinkFailoverStateMachineTest {
     }
 
     private void poll(Uplink uplink, boolean periodic) {
-        submit(new UplinkFailoverInput.UplinkPolled(uplink, ALPHA, otherServers, ++lastTunnelId, periodic));
+        submit(
+                new UplinkFailoverInput.UplinkPolled(
+                        uplink, ALPHA, otherServers, ++lastTunnelId, periodic));
     }
 
     private static UplinkFailover failoverVia(ServerName server, int tunnelId) {
@@ -64,13 +66,17 @@ class UplinkFailoverStateMachineTest {
     void reroutesGuestsOnceLenderHasOpenedTunnel() {
         poll(Health.FAILED);
         assertThat(commands)
-                .containsExactly(new RequestUplink(failoverVia(BRAVO, 1), false), new Prepare(failoverVia(BRAVO, 1)));
+                .containsExactly(
+                        new RequestUplink(failoverVia(BRAVO, 1), false),
+                        new Prepare(failoverVia(BRAVO, 1)));
         submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
         assertThat(commands).containsExactly(new RerouteGuests(failoverVia(BRAVO, 1)));
         poll(Health.FAILED);
         assertThat(commands)
                 .as("repeated to cover newly started guests")
-                .containsExactly(new RequestUplink(failoverVia(BRAVO, 1), false), new RerouteGuests(failoverVia(BRAVO, 1)));
+                .containsExactly(
+                        new RequestUplink(failoverVia(BRAVO, 1), false),
+                        new RerouteGuests(failoverVia(BRAVO, 1)));
     }
 
     @Test
@@ -96,11 +102,16 @@ class UplinkFailoverStateMachineTest {
         poll(Health.FAILED);
         assertThat(commands)
                 .as("all servers have been tried")
-                .containsExactly(new RestoreGuestRoute("br0"), new ReleaseUplink(failoverVia(CHARLIE, 2)));
+                .containsExactly(
+                        new RestoreGuestRoute("br0"), new ReleaseUplink(failoverVia(CHARLIE, 2)));
         poll(uplink(Health.FAILED, true), false);
-        assertThat(commands).as("no retry before the next periodic poll").containsExactly(new RestoreGuestRoute("br0"));
+        assertThat(commands)
+                .as("no retry before the next periodic poll")
+                .containsExactly(new RestoreGuestRoute("br0"));
         poll(Health.FAILED);
-        assertThat(commands).as("starts over with the first server").contains(new RequestUplink(failoverVia(BRAVO, 6), false));
+        assertThat(commands)
+                .as("starts over with the first server")
+                .contains(new RequestUplink(failoverVia(BRAVO, 6), false));
     }
 
     @Test
@@ -115,7 +126,9 @@ class UplinkFailoverStateMachineTest {
         assertThat(state).isInstanceOf(Rerouted.class);
         poll(Health.HEALTHY);
         assertThat(state).isEqualTo(new Direct());
-        assertThat(commands).containsExactly(new RestoreGuestRoute("br0"), new ReleaseUplink(failoverVia(BRAVO, 1)));
+        assertThat(commands)
+                .containsExactly(
+                        new RestoreGuestRoute("br0"), new ReleaseUplink(failoverVia(BRAVO, 1)));
     }
 
     @Test
@@ -139,7 +152,8 @@ class UplinkFailoverStateMachineTest {
         poll(Health.FAILED);
         assertThat(commands)
                 .containsExactly(
-                        new RequestUplink(failoverVia(CHARLIE, 5), false), new ReleaseUplink(failoverVia(BRAVO, 1)));
+                        new RequestUplink(failoverVia(CHARLIE, 5), false),
+                        new ReleaseUplink(failoverVia(BRAVO, 1)));
     }
 
     @Test
@@ -158,7 +172,9 @@ class UplinkFailoverStateMachineTest {
         poll(Health.DEGRADED);
         assertThat(commands).containsExactly(new RequestUplink(failoverVia(BRAVO, 1), true));
         var loans = new UplinkFailoverLoans(Map.of());
-        assertThat(loans.onRequest(failoverVia(BRAVO, 1), true, uplink(Health.HEALTHY, true)).commands())
+        assertThat(
+                        loans.onRequest(failoverVia(BRAVO, 1), true, uplink(Health.HEALTHY, true))
+                                .commands())
                 .containsExactly(
                         new UplinkFailoverCommand.Refuse(
                                 failoverVia(BRAVO, 1), "it cannot reach the gateway either"));
@@ -180,10 +196,12 @@ class UplinkFailoverStateMachineTest {
         assertThat(noLoans.onRequest(failover, false, uplink(Health.UNKNOWN, false)).commands())
                 .containsExactly(new UplinkFailoverCommand.Refuse(failover, ""));
         var afterLending = noLoans.onRequest(failover, false, uplink(Health.HEALTHY, false));
-        assertThat(afterLending.commands()).containsExactly(new UplinkFailoverCommand.Lend(failover));
+        assertThat(afterLending.commands())
+                .containsExactly(new UplinkFailoverCommand.Lend(failover));
         assertThat(afterLending.state().onPoll(uplink(Health.FAILED, false), false).commands())
                 .containsExactly(
-                        new UplinkFailoverCommand.EndLoan(failover), new UplinkFailoverCommand.Refuse(failover, ""));
+                        new UplinkFailoverCommand.EndLoan(failover),
+                        new UplinkFailoverCommand.Refuse(failover, ""));
     }
 
     @Test
@@ -210,6 +228,8 @@ class UplinkFailoverStateMachineTest {
         var newTunnel = new UplinkFailover("br0", BRAVO, ALPHA, 2);
         var loans = new UplinkFailoverLoans(Map.of(oldTunnel, 0));
         assertThat(loans.onRequest(newTunnel, false, uplink(Health.HEALTHY, false)).commands())
-                .containsExactly(new UplinkFailoverCommand.EndLoan(oldTunnel), new UplinkFailoverCommand.Lend(newTunnel));
+                .containsExactly(
+                        new UplinkFailoverCommand.EndLoan(oldTunnel),
+                        new UplinkFailoverCommand.Lend(newTunnel));
     }
 }

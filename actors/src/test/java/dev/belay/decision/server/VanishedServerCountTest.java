@@ -27,7 +27,8 @@ class VanishedServerCountTest {
                     ServerStateMachineTest.LIVE,
                     GAMMA,
                     ServerStateMachineTest.LIVE);
-    private static final ServerLiveness HEALTHY = ServerLiveness.initial(at(0)).withHeartbeatStatus(true, at(1));
+    private static final ServerLiveness HEALTHY =
+            ServerLiveness.initial(at(0)).withHeartbeatStatus(true, at(1));
 
     private static ServerLiveness.Moment at(int seconds) {
         return new ServerLiveness.Moment(Duration.ofSeconds(seconds), Instant.EPOCH);
@@ -91,7 +92,11 @@ class VanishedServerCountTest {
 
     @Test
     void recentlyRejoinedMemberCountsAsVanished() {
-        assertThat(countWithBeta(lostAt(75).withHeartbeatStatus(true, at(95)).withHeartbeatStatus(true, at(99))))
+        assertThat(
+                        countWithBeta(
+                                lostAt(75)
+                                        .withHeartbeatStatus(true, at(95))
+                                        .withHeartbeatStatus(true, at(99))))
                 .isEqualTo(new VanishedServerCount(2, 3));
     }
 
@@ -100,7 +105,11 @@ class VanishedServerCountTest {
     void serverThatKeptRespondingToProbesDoesNotCount() {
         var responding = withProbeResult(HEALTHY, ConnectResult.ANSWERED, 2);
 
-        assertThat(countWithBeta(responding.withHeartbeatStatus(false, at(85)).withHeartbeatStatus(true, at(95))))
+        assertThat(
+                        countWithBeta(
+                                responding
+                                        .withHeartbeatStatus(false, at(85))
+                                        .withHeartbeatStatus(true, at(95))))
                 .isEqualTo(new VanishedServerCount(1, 3));
     }
 
@@ -128,10 +137,14 @@ class VanishedServerCountTest {
      * yet.
      */
     private static ServerLiveness afterOutage(int lossSecond, int returnSecond) {
-        return withProbeResult(withProbeResult(lostAt(lossSecond), ConnectResult.SILENT, lossSecond), ConnectResult.ANSWERED, returnSecond);
+        return withProbeResult(
+                withProbeResult(lostAt(lossSecond), ConnectResult.SILENT, lossSecond),
+                ConnectResult.ANSWERED,
+                returnSecond);
     }
 
-    private static ServerLiveness withProbeResult(ServerLiveness liveness, ConnectResult result, int second) {
+    private static ServerLiveness withProbeResult(
+            ServerLiveness liveness, ConnectResult result, int second) {
         return liveness.withProbeResults(result, ConnectResult.SILENT, at(second));
     }
 
@@ -139,13 +152,19 @@ class VanishedServerCountTest {
     void ignoresFencedServerThatWasNeverSeenUp() {
         var neverSeen = ServerLiveness.initial(at(100)).withHeartbeatStatus(false, at(100));
 
-        assertThat(count(Map.of(ALPHA, lostAt(100), BETA, neverSeen, GAMMA, HEALTHY), statesWithFenced(BETA)))
+        assertThat(
+                        count(
+                                Map.of(ALPHA, lostAt(100), BETA, neverSeen, GAMMA, HEALTHY),
+                                statesWithFenced(BETA)))
                 .isEqualTo(new VanishedServerCount(1, 2));
     }
 
     @Test
     void countsFencedServerThatWasRecentlyUp() {
-        assertThat(count(Map.of(ALPHA, lostAt(100), BETA, lostAt(100), GAMMA, HEALTHY), statesWithFenced(BETA)))
+        assertThat(
+                        count(
+                                Map.of(ALPHA, lostAt(100), BETA, lostAt(100), GAMMA, HEALTHY),
+                                statesWithFenced(BETA)))
                 .isEqualTo(new VanishedServerCount(2, 3));
     }
 
@@ -154,7 +173,11 @@ class VanishedServerCountTest {
         assertThat(
                         count(
                                 Map.of(ALPHA, lostAt(100), BETA, lostAt(100), GAMMA, HEALTHY),
-                                Map.of(ALPHA, ServerStateMachineTest.LIVE, BETA, ServerEventApplier.INITIAL_STATE)))
+                                Map.of(
+                                        ALPHA,
+                                        ServerStateMachineTest.LIVE,
+                                        BETA,
+                                        ServerEventApplier.INITIAL_STATE)))
                 .isEqualTo(new VanishedServerCount(1, 2));
     }
 

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.NicSpec;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -14,7 +14,9 @@ import org.junit.jupiter.api.Test;
 
 class DegradedHealthTest {
     private static final VmState.Lockstep LOCKSTEP_VM =
-            (VmState.Lockstep) ObservedClusterBuilder.lockstepVm("web", new ServerName("alpha"), new ServerName("beta"));
+            (VmState.Lockstep)
+                    ObservedClusterBuilder.lockstepVm(
+                            "web", new ServerName("alpha"), new ServerName("beta"));
 
     @Test
     void guestShutdownDegradesHealthButNeedsNoAttention() {
@@ -22,12 +24,19 @@ class DegradedHealthTest {
         var status =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
-                                .withVms(new VmState.Stopping(vm, LOCKSTEP_VM.primary(), false, true))
+                                .withVms(
+                                        new VmState.Stopping(
+                                                vm, LOCKSTEP_VM.primary(), false, true))
                                 .build());
         assertThat(status.summary()).isEqualTo("web is shutting down");
         assertThat(status.health()).isEqualTo(Health.DEGRADED);
         assertThat(status.needsAttention()).isFalse();
-        assertThat(HealthSummary.of(new ObservedClusterBuilder().withVms(new VmState.Stopped(vm)).build()).health())
+        assertThat(
+                        HealthSummary.of(
+                                        new ObservedClusterBuilder()
+                                                .withVms(new VmState.Stopped(vm))
+                                                .build())
+                                .health())
                 .isEqualTo(Health.HEALTHY);
     }
 
@@ -35,14 +44,15 @@ class DegradedHealthTest {
     void ipv6OnlyGuestInLockstepNeedsAttention() {
         assertThat(healthWithGuestAddresses("fd00::7").concerns())
                 .singleElement()
-                .satisfies(
-                        concern -> assertThat(concern.explanation()).contains("IPv6", "--level component"));
+                .satisfies(concern ->
+                        assertThat(concern.explanation()).contains("IPv6", "--level component"));
         assertThat(healthWithGuestAddresses("fd00::7", "192.0.2.7").concerns()).isEmpty();
     }
 
     private static HealthSummary healthWithGuestAddresses(String... addresses) {
         var spec =
-                LOCKSTEP_VM.vm()
+                LOCKSTEP_VM
+                        .vm()
                         .spec()
                         .withNics(
                                 Stream.of(addresses)
@@ -53,7 +63,10 @@ class DegradedHealthTest {
                 new ObservedClusterBuilder()
                         .withVms(
                                 new VmState.Lockstep(
-                                        LOCKSTEP_VM.vm().withIntent(LOCKSTEP_VM.vm().intent().withSpec(spec)),
+                                        LOCKSTEP_VM
+                                                .vm()
+                                                .withIntent(
+                                                        LOCKSTEP_VM.vm().intent().withSpec(spec)),
                                         LOCKSTEP_VM.primary(),
                                         LOCKSTEP_VM.secondary()))
                         .build());
@@ -64,7 +77,12 @@ class DegradedHealthTest {
         var status =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
-                                .withVms(new VmState.Stopping(LOCKSTEP_VM.vm(), LOCKSTEP_VM.primary(), false, true))
+                                .withVms(
+                                        new VmState.Stopping(
+                                                LOCKSTEP_VM.vm(),
+                                                LOCKSTEP_VM.primary(),
+                                                false,
+                                                true))
                                 .build());
         assertThat(status.summary()).isEqualTo("web is rebooting");
         assertThat(status.health()).isNotEqualTo(Health.HEALTHY);

@@ -4,8 +4,8 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
+import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
@@ -66,13 +66,18 @@ class FailureForecasterTest {
 
     @Test
     void allVmsPauseWhenQuorumWouldBeLost() {
-        var forecast = new ObservedClusterBuilder().withVms(sharedDiskVm("web", BETA, 1024, 0)).withFencedServer(GAMMA).forecastLossOf(ALPHA);
+        var forecast =
+                new ObservedClusterBuilder()
+                        .withVms(sharedDiskVm("web", BETA, 1024, 0))
+                        .withFencedServer(GAMMA)
+                        .forecastLossOf(ALPHA);
 
         assertThat(forecast.summary()).contains("alpha", "all VMs pause");
         assertThat(forecast.explanation()).contains("gamma is not responding");
         assertThat(forecast.vmForecasts())
                 .singleElement()
-                .satisfies(vmForecast -> assertThat(vmForecast.outcome()).isEqualTo(Outcome.STANDS_STILL));
+                .satisfies(vmForecast ->
+                        assertThat(vmForecast.outcome()).isEqualTo(Outcome.STANDS_STILL));
     }
 
     /**
@@ -83,7 +88,9 @@ class FailureForecasterTest {
     void onlyLockstepVmsRecoverWhileDisarmed() {
         var forecast =
                 new ObservedClusterBuilder()
-                        .withVms(sharedDiskVm("web", ALPHA, 1024, 0), lockstepVm("twin", ALPHA, GAMMA))
+                        .withVms(
+                                sharedDiskVm("web", ALPHA, 1024, 0),
+                                lockstepVm("twin", ALPHA, GAMMA))
                         .withDisarmPeriod(DISARM_PERIOD)
                         .forecastLossOf(ALPHA);
 
@@ -95,7 +102,11 @@ class FailureForecasterTest {
 
     @Test
     void reportsThatFencedServerIsAlreadyDown() {
-        assertThat(new ObservedClusterBuilder().withFencedServer(ALPHA).forecastLossOf(ALPHA).summary())
+        assertThat(
+                        new ObservedClusterBuilder()
+                                .withFencedServer(ALPHA)
+                                .forecastLossOf(ALPHA)
+                                .summary())
                 .contains("alpha", "already down");
     }
 }

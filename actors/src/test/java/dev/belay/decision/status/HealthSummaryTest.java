@@ -4,8 +4,8 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
+import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -53,7 +53,9 @@ class HealthSummaryTest {
         var status =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
-                                .withVms(sharedDiskVm("web", BETA, 1024, 0), lockstepVm("twin", BETA, GAMMA))
+                                .withVms(
+                                        sharedDiskVm("web", BETA, 1024, 0),
+                                        lockstepVm("twin", BETA, GAMMA))
                                 .withFencedServer(ALPHA)
                                 .build());
 
@@ -75,7 +77,9 @@ class HealthSummaryTest {
     void serverLossIsUrgentWhenVmCannotRestart() {
         var web = sharedDiskVm("web", ALPHA, 8000, 0);
         var waiting =
-                new Waiting(web.vm(), List.of(new PlacementRefusal(BETA, "it has 100 MiB free", false)));
+                new Waiting(
+                        web.vm(),
+                        List.of(new PlacementRefusal(BETA, "it has 100 MiB free", false)));
 
         var status =
                 HealthSummary.of(
@@ -101,7 +105,11 @@ class HealthSummaryTest {
     void capacityShortageIsReportedAsVmConcern() {
         var huge = sharedDiskVm("huge", BETA, 8192, 0);
 
-        var status = HealthSummary.of(new ObservedClusterBuilder().withVms(huge, sharedDiskVm("web", ALPHA, 8000, 0)).build());
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(huge, sharedDiskVm("web", ALPHA, 8000, 0))
+                                .build());
 
         assertThat(status.concerns())
                 .allSatisfy(concern -> assertThat(concern.kind()).isEqualTo(Kind.VM));

@@ -29,12 +29,12 @@ import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -70,13 +70,15 @@ public final class ObservedClusterBuilder {
     }
 
     /** Returns a running VM with a shared disk, which can restart on any server. */
-    public static Present sharedDiskVm(String name, ServerName server, int memoryMiB, int priority) {
+    public static Present sharedDiskVm(
+            String name, ServerName server, int memoryMiB, int priority) {
         var spec =
                 Samples.spec(new VmName(name), DiskKind.SHARED)
                         .withMemoryMiB(memoryMiB)
                         .withPriority(priority);
         return new Running(
-                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7), runRight(spec, E7, server));
+                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7),
+                runRight(spec, E7, server));
     }
 
     /** Returns a running VM whose disk is mirrored to another server. */
@@ -93,8 +95,13 @@ public final class ObservedClusterBuilder {
     }
 
     public static Present lockstepVm(String name, ServerName server, ServerName secondaryServer) {
-        var spec = Samples.spec(new VmName(name), DiskKind.MIRRORED).atLevel(ProtectionLevel.SYSTEM);
-        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E8).withRunRecorded().withUpToDateDisksOn(server, secondaryServer);
+        var spec =
+                Samples.spec(new VmName(name), DiskKind.MIRRORED).atLevel(ProtectionLevel.SYSTEM);
+        var vm =
+                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE)
+                        .with(E8)
+                        .withRunRecorded()
+                        .withUpToDateDisksOn(server, secondaryServer);
         return new Lockstep(vm, runRight(spec, E7, server), runRight(spec, E8, secondaryServer));
     }
 
@@ -154,7 +161,9 @@ public final class ObservedClusterBuilder {
     private Stream<Present> vmsOn(ServerName name) {
         return vms.stream()
                 .filter(vm ->
-                        Stream.concat(RunRights.current(vm).stream(), RunRights.secondary(vm).stream())
+                        Stream.concat(
+                                        RunRights.current(vm).stream(),
+                                        RunRights.secondary(vm).stream())
                                 .anyMatch(runRight -> runRight.server().equals(name)));
     }
 

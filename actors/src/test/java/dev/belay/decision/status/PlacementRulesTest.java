@@ -14,21 +14,21 @@ import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.placement.StartOrder;
-import dev.belay.decision.vm.placement.VmPriority;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.placement.VmPriority;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -48,7 +48,8 @@ class PlacementRulesTest {
     private static VmSpec antiAffinitySpec(String name, ServerName... preferred) {
         return spec(name)
                 .withPlacement(
-                        new Placement(List.of(), List.of(preferred), List.of(), Optional.of("dns")));
+                        new Placement(
+                                List.of(), List.of(preferred), List.of(), Optional.of("dns")));
     }
 
     private static Vm vmRequestedToRun(VmSpec spec) {
@@ -56,7 +57,8 @@ class PlacementRulesTest {
     }
 
     private static VmState.Present runningOn(ServerName server, VmSpec spec) {
-        return new VmState.Running(vmRequestedToRun(spec), new RunRight(spec.name(), E7, server, I1));
+        return new VmState.Running(
+                vmRequestedToRun(spec), new RunRight(spec.name(), E7, server, I1));
     }
 
     private static VmState decide(VmState state, ClusterView view, VmInput input) {
@@ -69,7 +71,9 @@ class PlacementRulesTest {
     private static ClusterView viewWithDb(Incarnation alphaIncarnation, boolean isBooting) {
         return StartOrder.withRelatedVms(
                 new ClusterView(
-                        List.of(Samples.upServer(ALPHA, alphaIncarnation, 4096), Samples.upServer(BETA, I1, 4096))),
+                        List.of(
+                                Samples.upServer(ALPHA, alphaIncarnation, 4096),
+                                Samples.upServer(BETA, I1, 4096))),
                 List.of(runningOn(ALPHA, spec("db"))),
                 _ -> isBooting,
                 Set.of(DB));
@@ -77,10 +81,18 @@ class PlacementRulesTest {
 
     @Test
     void antiAffinityOverridesPreferredServerButNeverPreventsStart() {
-        var cluster = new ObservedClusterBuilder().withVms(runningOn(ALPHA, antiAffinitySpec("a", BETA)), runningOn(BETA, antiAffinitySpec("b")));
+        var cluster =
+                new ObservedClusterBuilder()
+                        .withVms(
+                                runningOn(ALPHA, antiAffinitySpec("a", BETA)),
+                                runningOn(BETA, antiAffinitySpec("b")));
         assertThat(cluster.forecastLossOf(ALPHA).vmForecasts().getFirst().server()).contains(GAMMA);
 
-        var forecast = cluster.withVms(runningOn(GAMMA, antiAffinitySpec("c"))).forecastLossOf(ALPHA).vmForecasts().getFirst();
+        var forecast =
+                cluster.withVms(runningOn(GAMMA, antiAffinitySpec("c")))
+                        .forecastLossOf(ALPHA)
+                        .vmForecasts()
+                        .getFirst();
         assertThat(forecast.server()).contains(BETA);
         assertThat(forecast.explanation()).contains("belay spread");
     }
@@ -137,7 +149,11 @@ class PlacementRulesTest {
 
     @Test
     void forecastMentionsWaitForDependency() {
-        var forecasts = new ObservedClusterBuilder().withVms(runningOn(ALPHA, APP), runningOn(ALPHA, spec("db"))).forecastLossOf(ALPHA).vmForecasts();
+        var forecasts =
+                new ObservedClusterBuilder()
+                        .withVms(runningOn(ALPHA, APP), runningOn(ALPHA, spec("db")))
+                        .forecastLossOf(ALPHA)
+                        .vmForecasts();
 
         assertThat(forecasts)
                 .allMatch(forecast -> forecast.server().isPresent())
@@ -151,7 +167,9 @@ class PlacementRulesTest {
         var web = spec("web").withAfter(List.of(APP.name()));
 
         assertThat(StartOrder.findCycle(web, Stream.of(APP, spec("db")))).isEmpty();
-        assertThat(StartOrder.findCycle(spec("db").withAfter(List.of(web.name())), Stream.of(APP, web)))
+        assertThat(
+                        StartOrder.findCycle(
+                                spec("db").withAfter(List.of(web.name())), Stream.of(APP, web)))
                 .contains(List.of(DB, web.name(), APP.name(), DB));
     }
 
@@ -166,7 +184,10 @@ class PlacementRulesTest {
                         .build();
         var after =
                 new ObservedClusterBuilder()
-                        .withVms(runningOn(BETA, spec("db")), runningOn(GAMMA, antiAffinitySpec("a", GAMMA)), runningOn(ALPHA, antiAffinitySpec("b")))
+                        .withVms(
+                                runningOn(BETA, spec("db")),
+                                runningOn(GAMMA, antiAffinitySpec("a", GAMMA)),
+                                runningOn(ALPHA, antiAffinitySpec("b")))
                         .build();
 
         assertThat(RebalancePlanner.antiAffinityConcern(before)).isPresent();

@@ -16,9 +16,15 @@ class ValidityPeriodTest {
     void warnsBeforeAndAfterExpiry() {
         var month = new ValidityPeriod(day(0), day(30));
         assertThat(month.tokenConcern("p", day(22))).isEmpty();
-        assertThat(month.tokenConcern("p", day(23)).filter(Concern::needsAttention).map(Concern::title))
+        assertThat(
+                        month.tokenConcern("p", day(23))
+                                .filter(Concern::needsAttention)
+                                .map(Concern::title))
                 .contains("API token p expires soon");
-        assertThat(month.tokenConcern("p", day(31)).filter(Concern::needsAttention).map(Concern::title))
+        assertThat(
+                        month.tokenConcern("p", day(31))
+                                .filter(Concern::needsAttention)
+                                .map(Concern::title))
                 .contains("API token p has expired");
         var year = new ValidityPeriod(day(0), day(365));
         assertThat(year.certificateConcern(new ServerName("alpha"), "", day(350))).isEmpty();
@@ -27,7 +33,10 @@ class ValidityPeriodTest {
 
     @Test
     void shortLivedTokenRaisesNoAlert() {
-        assertThat(new ValidityPeriod(day(0), day(1)).tokenConcern("ci", day(2)).map(Concern::urgency))
+        assertThat(
+                        new ValidityPeriod(day(0), day(1))
+                                .tokenConcern("ci", day(2))
+                                .map(Concern::urgency))
                 .contains(Concern.Urgency.NONE);
     }
 }

@@ -23,7 +23,10 @@ class RestartRulesTest {
         var syncingVm = new Vm("shop", "Raising", "Half done.", "bravo", false);
 
         assertThat(RestartRules.checkNoVmInTransition(List.of(stableVm))).isEmpty();
-        assertThat(RestartRules.checkNoVmInTransition(List.of(stableVm, syncingVm)).orElseThrow().reason())
+        assertThat(
+                        RestartRules.checkNoVmInTransition(List.of(stableVm, syncingVm))
+                                .orElseThrow()
+                                .reason())
                 .contains("shop", "Half done.");
     }
 }

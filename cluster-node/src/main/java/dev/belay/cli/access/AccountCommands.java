@@ -5,11 +5,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
+import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
-import dev.belay.cli.common.ConnectionOptions;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.URI;
@@ -87,7 +87,8 @@ public final class AccountCommands {
             return connection.run(session -> {
                 var response =
                         session.client()
-                                .sendWithoutBody("POST", "/users/" + ApiPaths.encode(name) + "/reset");
+                                .sendWithoutBody(
+                                        "POST", "/users/" + ApiPaths.encode(name) + "/reset");
                 session.print(response, () -> printInvitation(session, name, response.body()));
             });
         }
@@ -105,7 +106,9 @@ public final class AccountCommands {
                 var body =
                         ApiClient.MAPPER
                                 .createObjectNode()
-                                .put("password", LoginCommand.readPassword(stdin, "Current password: "))
+                                .put(
+                                        "password",
+                                        LoginCommand.readPassword(stdin, "Current password: "))
                                 .put("newPassword", LoginCommand.readNewPassword(stdin));
                 session.printLine(
                         session.client()
@@ -118,7 +121,10 @@ public final class AccountCommands {
         private static void printInvitation(Session session, String name, JsonNode invitation) {
             session.println(
                     "%s can use this invitation once, within 24 hours:  belay login %s %s"
-                            .formatted(name, shortAddress(invitation), invitation.path("word").asText()));
+                            .formatted(
+                                    name,
+                                    shortAddress(invitation),
+                                    invitation.path("word").asText()));
             session.out().flush();
             session.report(
                     "Or choose 'Use an invitation code' in the web console: %s/"
@@ -131,8 +137,7 @@ public final class AccountCommands {
             return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();
         }
 
-        @Command(
-                description = "List users and their login sessions.")
+        @Command(description = "List users and their login sessions.")
         int list() {
             return connection.run(session -> {
                 var response = session.client().get("/users");
@@ -164,8 +169,7 @@ public final class AccountCommands {
             }
         }
 
-        @Command(
-                description = "Remove a user and end their sessions immediately.")
+        @Command(description = "Remove a user and end their sessions immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "User name") String name) {
             return AccountCommands.remove(connection, "/users/", name);
         }
@@ -176,8 +180,7 @@ public final class AccountCommands {
             description = "Manage API tokens, each with a role and an expiration time.")
     public static final class TokenCommand extends ApiCommand {
 
-        @Spec
-        private CommandSpec spec;
+        @Spec private CommandSpec spec;
 
         public TokenCommand(Environment environment) {
             super(environment);
@@ -208,8 +211,7 @@ public final class AccountCommands {
             });
         }
 
-        @Command(
-                description = "List API tokens, without their secrets.")
+        @Command(description = "List API tokens, without their secrets.")
         int list() {
             return connection.run(session -> {
                 var response = session.client().get("/tokens");

@@ -5,12 +5,12 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.AuthOptions;
+import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.LoginStore;
 import dev.belay.cli.common.TextTable;
-import dev.belay.cli.common.ConnectionOptions;
-import dev.belay.tls.Fingerprint;
 import dev.belay.tls.ClientTls;
+import dev.belay.tls.Fingerprint;
 import java.io.BufferedReader;
 import java.io.Console;
 import java.io.IOException;
@@ -50,8 +50,7 @@ public final class LoginCommand implements Callable<Integer> {
 
     private final LoginStore loginStore;
 
-    @Spec
-    private CommandSpec spec;
+    @Spec private CommandSpec spec;
 
     @Mixin private final AuthOptions authOptions;
 
@@ -104,7 +103,9 @@ public final class LoginCommand implements Callable<Integer> {
             if (uri.getHost() != null && uri.getScheme().matches("https?")) {
                 return uri.getPort() >= 0
                         ? uri
-                        : URI.create("%s://%s:%d".formatted(uri.getScheme(), uri.getHost(), DEFAULT_PORT));
+                        : URI.create(
+                                "%s://%s:%d"
+                                        .formatted(uri.getScheme(), uri.getHost(), DEFAULT_PORT));
             }
         } catch (IllegalArgumentException e) {
             // Reported by the exception below.
@@ -119,7 +120,10 @@ public final class LoginCommand implements Callable<Integer> {
                 List.of(node),
                 Optional.empty(),
                 node.getScheme().equals("https")
-                        ? Optional.of(certificate.map(ClientTls::pinnedTo).orElseGet(authOptions::sslContext))
+                        ? Optional.of(
+                                certificate
+                                        .map(ClientTls::pinnedTo)
+                                        .orElseGet(authOptions::sslContext))
                         : Optional.empty());
     }
 
@@ -128,7 +132,8 @@ public final class LoginCommand implements Callable<Integer> {
      * fingerprint comes from the invitation code, {@code --fingerprint} or an earlier login.
      * Otherwise the user must confirm it.
      */
-    private Optional<Fingerprint> certificateToPin(URI node, BufferedReader stdin) throws IOException {
+    private Optional<Fingerprint> certificateToPin(URI node, BufferedReader stdin)
+            throws IOException {
         if (!node.getScheme().equals("https")) {
             return Optional.empty();
         }
@@ -175,7 +180,8 @@ public final class LoginCommand implements Callable<Integer> {
         }
     }
 
-    private boolean confirmFingerprint(Fingerprint presented, BufferedReader stdin) throws IOException {
+    private boolean confirmFingerprint(Fingerprint presented, BufferedReader stdin)
+            throws IOException {
         return terminal().isPresent()
                 && promptLine(
                                 stdin,
@@ -210,7 +216,9 @@ public final class LoginCommand implements Callable<Integer> {
                     .getOut()
                     .println(
                             "Logged in as %s, on this machine%s."
-                                    .formatted(describeUser(login.body()), describeLifetime(login.body())));
+                                    .formatted(
+                                            describeUser(login.body()),
+                                            describeLifetime(login.body())));
         }
     }
 
@@ -232,7 +240,8 @@ public final class LoginCommand implements Callable<Integer> {
         if (!session.path("end").isTextual()) {
             return "";
         }
-        var remaining = Duration.between(Instant.now(), Instant.parse(session.path("end").asText()));
+        var remaining =
+                Duration.between(Instant.now(), Instant.parse(session.path("end").asText()));
         return " for %d days".formatted(remaining.plusHours(12).toDays());
     }
 

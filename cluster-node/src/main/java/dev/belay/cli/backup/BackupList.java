@@ -32,7 +32,8 @@ public record BackupList(Session session) {
         var rows = new ArrayList<ObjectNode>();
         for (var vm : deletedVms(name)) {
             for (var row :
-                    fetchBackups(vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
+                    fetchBackups(
+                            vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
                 rows.add(row.put("deleted", vm.path("deleted").asText()));
             }
         }
@@ -87,8 +88,9 @@ public record BackupList(Session session) {
 
     /**
      * Prints a table or JSON.
+     *
      * @param includeUnusable whether the JSON includes unusable snapshots; the table always
-     * includes them
+     *     includes them
      */
     public void print(List<ObjectNode> backups, boolean onlySnapshots, boolean includeUnusable) {
         var rows = ApiClient.MAPPER.createArrayNode();

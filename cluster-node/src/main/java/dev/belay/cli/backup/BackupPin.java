@@ -33,7 +33,9 @@ public final class BackupPin implements AutoCloseable {
 
     private void pin(Path directory) throws InterruptedException {
         try {
-            session.client().sendWithoutBody("PUT", path + "?folder=" + ApiPaths.encode(directory.toString()));
+            session.client()
+                    .sendWithoutBody(
+                            "PUT", path + "?folder=" + ApiPaths.encode(directory.toString()));
         } catch (CliException e) {
             // Continue without a pin if the node is too old (0.3.0 or earlier) or denies
             // permission. The restore has its own permission check.

@@ -56,7 +56,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                     .toList();
         } catch (IOException e) {
             throw new CliException(
-                    "Cannot list %s.".formatted(directory), "Check that it is mounted and readable.");
+                    "Cannot list %s.".formatted(directory),
+                    "Check that it is mounted and readable.");
         }
     }
 
@@ -67,7 +68,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
     public BackupVerification verify(BackupDirectory backup) {
         if (isUnreadable(backup)) {
             return new BackupVerification(
-                    BackupVerification.Integrity.UNVERIFIABLE, List.of("permission denied; use sudo"));
+                    BackupVerification.Integrity.UNVERIFIABLE,
+                    List.of("permission denied; use sudo"));
         }
         var lastReportNanos = new AtomicReference<>(TimeMark.now());
         return BackupVerification.of(
@@ -77,7 +79,10 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                         lastReportNanos.set(TimeMark.now());
                         err.println(
                                 "Verifying %s: %d%% (%s)"
-                                        .formatted(backup.name(), progress.percent(), progress.text()));
+                                        .formatted(
+                                                backup.name(),
+                                                progress.percent(),
+                                                progress.text()));
                         err.flush();
                     }
                 },
@@ -119,7 +124,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                 .flatMap(backups ->
                         backups.stream().sorted(newestFirst).toList().stream()
                                 .filter(backup ->
-                                        verify(backup).result() != BackupVerification.Integrity.DAMAGED)
+                                        verify(backup).result()
+                                                != BackupVerification.Integrity.DAMAGED)
                                 .findFirst()
                                 .stream())
                 .max(byTime)
@@ -145,7 +151,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         var root = open(directory);
         var children = listBackups(root.path());
         // A directory that contains backups is not itself a backup, even if it has a stray vm.json.
-        boolean isSingleBackup = root.manifest().isPresent() || (root.isBackup() && children.isEmpty());
+        boolean isSingleBackup =
+                root.manifest().isPresent() || (root.isBackup() && children.isEmpty());
         var backups = isSingleBackup ? List.of(root) : children;
         if (backups.isEmpty()) {
             throw new CliException(
@@ -186,7 +193,10 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                     "intact, all checksums match"
                             + backup.origin().map(BackupVerifier::describe).orElse("");
             case UNVERIFIABLE ->
-                    "not verified: " + verification.problems().stream().findFirst().orElse(noChecksumsMessage);
+                    "not verified: "
+                            + verification.problems().stream()
+                                    .findFirst()
+                                    .orElse(noChecksumsMessage);
             case DAMAGED -> "damaged: " + String.join("; ", verification.problems());
         };
     }

@@ -75,16 +75,20 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * Creates a client.
+     *
      * @param token the bearer token for all nodes
      * @param sslContext the TLS context for nodes with an HTTPS address
      */
     public ApiClient(List<URI> nodes, Optional<String> token, Optional<SSLContext> sslContext) {
         this.nodes = new CopyOnWriteArrayList<>(nodes);
         this.token = token;
-        this.http = newHttpClient(connectTimeoutFor(nodes.size() > 1, sslContext.isPresent()), sslContext);
+        this.http =
+                newHttpClient(
+                        connectTimeoutFor(nodes.size() > 1, sslContext.isPresent()), sslContext);
     }
 
-    private static HttpClient newHttpClient(Duration connectTimeout, Optional<SSLContext> sslContext) {
+    private static HttpClient newHttpClient(
+            Duration connectTimeout, Optional<SSLContext> sslContext) {
         var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
         sslContext.ifPresent(builder::sslContext);
         return builder.connectTimeout(connectTimeout).build();
@@ -95,7 +99,8 @@ public final class ApiClient implements AutoCloseable {
      * Each request opens a new connection, because a pooled connection would break when the node
      * restarts.
      */
-    public record SingleRequestClient(Duration connectTimeout, Duration timeout, Optional<SSLContext> sslContext) {
+    public record SingleRequestClient(
+            Duration connectTimeout, Duration timeout, Optional<SSLContext> sslContext) {
         public SingleRequestClient(Duration connectTimeout, Duration timeout) {
             this(connectTimeout, timeout, Optional.empty());
         }
@@ -123,10 +128,11 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * An API response.
+     *
      * @param text the raw body
      * @param body the parsed body, or a {@link MissingNode} if the body is empty or not JSON
      * @param isCurrent false if the node is not in contact with a quorum, so that the data may be
-     * stale
+     *     stale
      */
     public record Response(int status, String text, JsonNode body, boolean isCurrent) {
         private static Response of(int status, String text, boolean isCurrent) {
@@ -143,13 +149,27 @@ public final class ApiClient implements AutoCloseable {
     }
 
     public Response get(String path) throws InterruptedException {
-        var response = parse(send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString()));
+        var response =
+                parse(
+                        send(
+                                "GET",
+                                path,
+                                Optional.empty(),
+                                RESPONSE_TIMEOUT,
+                                BodyHandlers.ofString()));
         return requireSuccess(response);
     }
 
     /** Behaves like {@link #get}, but returns empty for status 404. */
     public Optional<Response> find(String path) throws InterruptedException {
-        var response = parse(send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString()));
+        var response =
+                parse(
+                        send(
+                                "GET",
+                                path,
+                                Optional.empty(),
+                                RESPONSE_TIMEOUT,
+                                BodyHandlers.ofString()));
         return response.status() == 404 ? Optional.empty() : Optional.of(requireSuccess(response));
     }
 
@@ -159,7 +179,14 @@ public final class ApiClient implements AutoCloseable {
      */
     public Optional<Response> tryGet(String path) throws InterruptedException {
         var failures = new ArrayList<String>();
-        var response = tryEachNode("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString(), failures);
+        var response =
+                tryEachNode(
+                        "GET",
+                        path,
+                        Optional.empty(),
+                        RESPONSE_TIMEOUT,
+                        BodyHandlers.ofString(),
+                        failures);
         return response.map(ApiClient::parse);
     }
 
@@ -173,7 +200,14 @@ public final class ApiClient implements AutoCloseable {
     }
 
     public Response sendWithoutBody(String method, String path) throws InterruptedException {
-        return requireSuccess(parse(send(method, path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString())));
+        return requireSuccess(
+                parse(
+                        send(
+                                method,
+                                path,
+                                Optional.empty(),
+                                RESPONSE_TIMEOUT,
+                                BodyHandlers.ofString())));
     }
 
     public Response post(String path, JsonNode body) throws InterruptedException {
@@ -182,7 +216,13 @@ public final class ApiClient implements AutoCloseable {
 
     public Response send(String method, String path, Content content) throws InterruptedException {
         return requireSuccess(
-                parse(send(method, path, Optional.of(content), RESPONSE_TIMEOUT, BodyHandlers.ofString())));
+                parse(
+                        send(
+                                method,
+                                path,
+                                Optional.of(content),
+                                RESPONSE_TIMEOUT,
+                                BodyHandlers.ofString())));
     }
 
     /** The description of a new session, and the token that authenticates its requests. */
@@ -191,7 +231,12 @@ public final class ApiClient implements AutoCloseable {
     /** Exchanges credentials for a session token, which the API returns as a cookie. */
     public LoginResult logIn(Content content) throws InterruptedException {
         var response =
-                send("POST", "/session", Optional.of(content), RESPONSE_TIMEOUT, BodyHandlers.ofString());
+                send(
+                        "POST",
+                        "/session",
+                        Optional.of(content),
+                        RESPONSE_TIMEOUT,
+                        BodyHandlers.ofString());
         var body = requireSuccess(parse(response)).body();
         var sessionToken =
                 response.headers()
@@ -213,7 +258,8 @@ public final class ApiClient implements AutoCloseable {
     public record TextResponse(String text, Optional<String> server) {}
 
     public TextResponse getText(String path) throws InterruptedException {
-        var response = send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString());
+        var response =
+                send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString());
         if (response.statusCode() >= 400) {
             requireSuccess(parse(response));
         }
@@ -221,7 +267,8 @@ public final class ApiClient implements AutoCloseable {
     }
 
     public byte[] getBytes(String path) throws InterruptedException {
-        var response = send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofByteArray());
+        var response =
+                send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofByteArray());
         if (response.statusCode() >= 400) {
             throwIfError(response.statusCode(), response.body());
         }
@@ -229,7 +276,8 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /** Opens a WebSocket to the first node that accepts it. */
-    public WebSocket openWebSocket(String path, WebSocket.Listener listener) throws InterruptedException {
+    public WebSocket openWebSocket(String path, WebSocket.Listener listener)
+            throws InterruptedException {
         for (var node : nodes) {
             var builder = http.newWebSocketBuilder().connectTimeout(RESPONSE_TIMEOUT);
             token.ifPresent(secret -> builder.header("Authorization", "Bearer " + secret));
@@ -257,7 +305,8 @@ public final class ApiClient implements AutoCloseable {
         return openStream(send(method, path, content, NO_TIMEOUT, BodyHandlers.ofInputStream()));
     }
 
-    private static BufferedReader openStream(HttpResponse<InputStream> response) throws IOException {
+    private static BufferedReader openStream(HttpResponse<InputStream> response)
+            throws IOException {
         if (response.statusCode() != 200) {
             try (var body = response.body()) {
                 throwIfError(response.statusCode(), body.readAllBytes());
@@ -307,7 +356,8 @@ public final class ApiClient implements AutoCloseable {
             if (response.isPresent()) {
                 return response.get();
             }
-            if (deadline.hasPassed() || nodes.stream().noneMatch(StartingNodeDetector::mayBeStartingAt)) {
+            if (deadline.hasPassed()
+                    || nodes.stream().noneMatch(StartingNodeDetector::mayBeStartingAt)) {
                 throw new CliException(
                         "No node is reachable. Tried: " + String.join(", ", failures),
                         "Start a node, or select a running one with --api <url>, $BELAY_API or --lab <name>.");
@@ -321,6 +371,7 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * Tries the nodes in order.
+     *
      * @param failures collects the nodes that did not respond, with the reason
      * @return the response, or empty if no node responded
      */
@@ -336,10 +387,12 @@ public final class ApiClient implements AutoCloseable {
         for (var node : nodes) {
             try {
                 var uri = URI.create(url(node, path));
-                var response = exchange(buildRequest(uri, method, content, timeout, token), handler);
+                var response =
+                        exchange(buildRequest(uri, method, content, timeout, token), handler);
                 // A node without a quorum returns an error or stale data, so try another node. Only
                 // GET requests are retried.
-                boolean isAuthoritative = !BUSY_STATUSES.contains(response.statusCode()) && isCurrent(response);
+                boolean isAuthoritative =
+                        !BUSY_STATUSES.contains(response.statusCode()) && isCurrent(response);
                 if (isAuthoritative || !method.equals("GET")) {
                     if (!nodes.getFirst().equals(node)) {
                         nodes.remove(node);
@@ -347,7 +400,9 @@ public final class ApiClient implements AutoCloseable {
                     }
                     return Optional.of(response);
                 }
-                fallback = fallback.filter(earlier -> !isCurrent(earlier)).or(() -> Optional.of(response));
+                fallback =
+                        fallback.filter(earlier -> !isCurrent(earlier))
+                                .or(() -> Optional.of(response));
             } catch (IOException e) {
                 boolean mayHaveBeenSent =
                         !(e instanceof ConnectException
@@ -381,7 +436,8 @@ public final class ApiClient implements AutoCloseable {
             throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
         } catch (TimeoutException e) {
             future.cancel(true);
-            throw new HttpTimeoutException("no response within " + RESPONSE_TIMEOUT.toSeconds() + " s");
+            throw new HttpTimeoutException(
+                    "no response within " + RESPONSE_TIMEOUT.toSeconds() + " s");
         }
     }
 

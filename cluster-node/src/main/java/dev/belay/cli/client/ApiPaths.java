@@ -21,7 +21,8 @@ public final class ApiPaths {
 
     private static String resourcePath(String resourceType, String name, String subject) {
         if (name.isBlank()) {
-            throw new CliException(subject + " name is required.", "See: belay " + resourceType + " list");
+            throw new CliException(
+                    subject + " name is required.", "See: belay " + resourceType + " list");
         }
         return "/" + resourceType + "s/" + encode(name);
     }

@@ -18,6 +18,7 @@ public final class CliException extends RuntimeException {
 
     /**
      * Creates an exception from an API error.
+     *
      * @param problem the response body, in RFC 9457 format
      */
     public CliException(String message, String hint, JsonNode problem) {

@@ -33,7 +33,8 @@ final class StartingNodeDetector {
                 && ProcessHandle.allProcesses()
                         .filter(process -> isNode(PROC.resolve("" + process.pid())))
                         .flatMap(process -> process.info().startInstant().stream())
-                        .anyMatch(startedAt -> startedAt.plus(MAX_STARTUP_TIME).isAfter(Instant.now()));
+                        .anyMatch(startedAt ->
+                                startedAt.plus(MAX_STARTUP_TIME).isAfter(Instant.now()));
     }
 
     private static boolean isLoopback(String host) {
@@ -47,8 +48,11 @@ final class StartingNodeDetector {
     private static boolean isNode(Path procDirectory) {
         try {
             var commandLine = Files.readAllBytes(procDirectory.resolve("cmdline"));
-            return NODE_COMMAND_LINE.matcher(new String(commandLine, StandardCharsets.ISO_8859_1)).find()
-                    && networkNamespace(procDirectory).equals(networkNamespace(PROC.resolve("self")));
+            return NODE_COMMAND_LINE
+                            .matcher(new String(commandLine, StandardCharsets.ISO_8859_1))
+                            .find()
+                    && networkNamespace(procDirectory)
+                            .equals(networkNamespace(PROC.resolve("self")));
         } catch (IOException e) {
             return false; // The process has exited or belongs to another user.
         }

@@ -6,6 +6,7 @@ import java.util.Set;
 
 /**
  * A VM's status as reported by the API. Commands poll it while they wait for a change.
+ *
  * @param level the configured protection level; {@code SYSTEM} runs the VM on two servers at once
  * @param protection the current protection state
  * @param primary the server that runs the VM
@@ -26,7 +27,8 @@ public record VmStatus(
      * The states in which the guest runs. {@code Raising} means syncing to a second server, and
      * {@code GoingSolo} means switching from two servers to one.
      */
-    public static final Set<String> RUNNING_STATES = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
+    public static final Set<String> RUNNING_STATES =
+            Set.of("Running", "Raising", "Lockstep", "GoingSolo");
 
     public static VmStatus of(JsonNode vm) {
         return new VmStatus(

@@ -27,8 +27,7 @@ public final class ArmCommands {
                     "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.")
     public static final class Disarm extends ApiCommand implements Callable<Integer> {
 
-        @Spec
-        private CommandSpec spec;
+        @Spec private CommandSpec spec;
 
         @Option(
                 names = "--for",
@@ -74,14 +73,17 @@ public final class ArmCommands {
 
         @Override
         public Integer call() {
-            return connection.run(session -> printState(session, session.client().sendWithoutBody("POST", "/arm")));
+            return connection.run(session ->
+                    printState(session, session.client().sendWithoutBody("POST", "/arm")));
         }
     }
 
     private static void printState(Session session, Response response) {
         session.printLine(
                 response,
-                () -> disarmedNotice(response.body()).orElse("Armed: automatic failover is enabled."));
+                () ->
+                        disarmedNotice(response.body())
+                                .orElse("Armed: automatic failover is enabled."));
     }
 
     /** Returns the warning to display while the cluster is disarmed, or empty if it is armed. */

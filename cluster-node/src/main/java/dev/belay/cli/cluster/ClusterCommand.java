@@ -22,9 +22,7 @@ import picocli.CommandLine.Parameters;
  * Implements {@code belay cluster}, which manages the encryption of cluster traffic. In the API,
  * "closed" means that a node's unencrypted ports are closed.
  */
-@Command(
-        name = "cluster",
-        description = "Manage cluster traffic encryption and node keys.")
+@Command(name = "cluster", description = "Manage cluster traffic encryption and node keys.")
 public final class ClusterCommand extends ApiCommand {
     private static final String ENCRYPTION_PATH = "/cluster/encryption";
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
@@ -55,9 +53,19 @@ public final class ClusterCommand extends ApiCommand {
             }
             var startNanos = TimeMark.now();
             var query = nodeWithLostKey.map(node -> "?lostKey=" + ApiPaths.encode(node));
-            session.client().sendWithoutBody(disable ? "DELETE" : "POST", ENCRYPTION_PATH + query.orElse(""));
-            var response = awaitEncryptionState(session, startNanos, disable ? ClusterCommand::isFullyUnencrypted : ClusterCommand::isFullyEncrypted);
-            session.printLine(response, () -> describeOutcome(response.body(), disable, startNanos.elapsed()));
+            session.client()
+                    .sendWithoutBody(
+                            disable ? "DELETE" : "POST", ENCRYPTION_PATH + query.orElse(""));
+            var response =
+                    awaitEncryptionState(
+                            session,
+                            startNanos,
+                            disable
+                                    ? ClusterCommand::isFullyUnencrypted
+                                    : ClusterCommand::isFullyEncrypted);
+            session.printLine(
+                    response,
+                    () -> describeOutcome(response.body(), disable, startNanos.elapsed()));
         });
     }
 
@@ -71,7 +79,8 @@ public final class ClusterCommand extends ApiCommand {
         return connection.run(session -> {
             var startNanos = TimeMark.now();
             var oldKey = publicKeyOf(session.client().get(ENCRYPTION_PATH), node);
-            session.client().sendWithoutBody("POST", "/servers/" + ApiPaths.encode(node) + "/new-key");
+            session.client()
+                    .sendWithoutBody("POST", "/servers/" + ApiPaths.encode(node) + "/new-key");
             session.report(
                     "Distributing the new key to the other nodes. This takes a few seconds …");
             while (true) {
@@ -103,13 +112,17 @@ public final class ClusterCommand extends ApiCommand {
                 .orElse("");
     }
 
-    private static Response awaitEncryptionState(Session session, TimeMark startNanos, Predicate<JsonNode> isDone)
+    private static Response awaitEncryptionState(
+            Session session, TimeMark startNanos, Predicate<JsonNode> isDone)
             throws InterruptedException {
         var lastProgress = "";
         while (true) {
             var response = session.client().get(ENCRYPTION_PATH);
             boolean allReachable =
-                    response.body().path("nodes").valueStream().allMatch(ClusterCommand::isReachable);
+                    response.body()
+                            .path("nodes")
+                            .valueStream()
+                            .allMatch(ClusterCommand::isReachable);
             // Do not wait for nodes that are down. The change completes by itself when they return.
             if (isDone.test(response.body())
                     || startNanos.isOlderThan(TIMEOUT)
@@ -149,7 +162,9 @@ public final class ClusterCommand extends ApiCommand {
                 .valueStream()
                 .filter(ClusterCommand::isReachable)
                 .allMatch(node ->
-                        isEncryptionDesired ? !node.path("key").isNull() : !node.path("closed").asBoolean());
+                        isEncryptionDesired
+                                ? !node.path("key").isNull()
+                                : !node.path("closed").asBoolean());
     }
 
     private static String describeProgress(JsonNode state) {
@@ -178,7 +193,8 @@ public final class ClusterCommand extends ApiCommand {
                             .formatted(join(unreachable), unreachable.size() == 1 ? "is" : "are");
         }
         throw new CliException(
-                "Not all nodes have switched after %s. %s.".formatted(seconds, describeProgress(state)),
+                "Not all nodes have switched after %s. %s."
+                        .formatted(seconds, describeProgress(state)),
                 "The nodes keep retrying. On the remaining nodes, check journalctl -u belay-node and run belay doctor.");
     }
 
@@ -205,7 +221,9 @@ public final class ClusterCommand extends ApiCommand {
             var nodes = response.body().path("nodes");
             session.print(
                     response,
-                    () -> TextTable.print(session.out(), nodes, "name", "key", "encrypted", "closed"));
+                    () ->
+                            TextTable.print(
+                                    session.out(), nodes, "name", "key", "encrypted", "closed"));
         });
     }
 }

@@ -58,7 +58,8 @@ public final class AuthOptions {
                         .or(() ->
                                 Optional.of(Path.of(DEFAULT_TOKEN_FILE))
                                         .filter(Files::isReadable)
-                                        .map(file -> parseToken(readFile(file), DEFAULT_TOKEN_FILE)));
+                                        .map(file ->
+                                                parseToken(readFile(file), DEFAULT_TOKEN_FILE)));
     }
 
     /**
@@ -71,7 +72,8 @@ public final class AuthOptions {
 
     public SSLContext sslContext() {
         try {
-            return ClientTls.fromCaFile(caFile.or(() -> environmentVariable("BELAY_CA_FILE").map(Path::of)));
+            return ClientTls.fromCaFile(
+                    caFile.or(() -> environmentVariable("BELAY_CA_FILE").map(Path::of)));
         } catch (IllegalStateException e) {
             throw new CliException(
                     String.valueOf(e.getMessage()), "Specify a readable PEM file with --ca-file.");

@@ -75,8 +75,9 @@ public final class ConnectionOptions {
 
     /**
      * Creates the options.
+     *
      * @param prefersLocalNode whether to default to the local node instead of the node of the most
-     * recent login
+     *     recent login
      */
     public ConnectionOptions(Environment environment, boolean prefersLocalNode) {
         this.environment = environment;
@@ -161,7 +162,9 @@ public final class ConnectionOptions {
                         ? auth.token(loginStore.sessionToken(nodes.getFirst()))
                         : auth.explicitToken().or(savedTokens::findFirst);
         return new ApiClient(
-                nodes, token, usesTls ? Optional.of(sslContext(nodes.getFirst())) : Optional.empty());
+                nodes,
+                token,
+                usesTls ? Optional.of(sslContext(nodes.getFirst())) : Optional.empty());
     }
 
     private SSLContext sslContext(URI node) {
@@ -174,12 +177,17 @@ public final class ConnectionOptions {
     }
 
     private Optional<String> explicitApiUrl() {
-        return labName().isPresent() ? Optional.empty() : api.or(() -> environment.get("BELAY_API"));
+        return labName().isPresent()
+                ? Optional.empty()
+                : api.or(() -> environment.get("BELAY_API"));
     }
 
     private PrintWriter wrapWriter(PrintWriter writer) {
         var options =
-                labName().map(" --lab "::concat).or(() -> api.map(url -> " --api " + url)).orElse("")
+                labName()
+                                .map(" --lab "::concat)
+                                .or(() -> api.map(url -> " --api " + url))
+                                .orElse("")
                         + auth.toArguments();
         return options.isEmpty() ? writer : new OptionInsertingWriter(writer, options, json);
     }
@@ -199,7 +207,10 @@ public final class ConnectionOptions {
             return labNodes(labName().get());
         }
         boolean useLocalNode = prefersLocalNode || isRootOnServer();
-        var node = explicitApiUrl().map(this::parseUri).or(() -> useLocalNode ? Optional.empty() : loginStore.mostRecentNode());
+        var node =
+                explicitApiUrl()
+                        .map(this::parseUri)
+                        .or(() -> useLocalNode ? Optional.empty() : loginStore.mostRecentNode());
         return List.of(node.orElse(URI.create(DEFAULT_API)));
     }
 

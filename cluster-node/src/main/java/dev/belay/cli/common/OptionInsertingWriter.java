@@ -26,6 +26,7 @@ final class OptionInsertingWriter extends PrintWriter {
 
     /**
      * Wraps a writer.
+     *
      * @param options the connection options, each preceded by a space
      * @param json whether the output consists of raw JSON responses
      */
@@ -43,7 +44,8 @@ final class OptionInsertingWriter extends PrintWriter {
                 json
                         ? EXPLANATION
                                 .matcher(text)
-                                .replaceAll(match -> Matcher.quoteReplacement(insertOptions(match.group())))
+                                .replaceAll(match ->
+                                        Matcher.quoteReplacement(insertOptions(match.group())))
                         : insertOptions(text));
     }
 

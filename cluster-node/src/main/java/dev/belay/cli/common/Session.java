@@ -57,6 +57,7 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
 
     /**
      * Starts a long-running operation, and reports its progress and warnings on stderr.
+     *
      * @return the final progress update, or empty if the connection closed early
      */
     public Optional<ProgressLine> followProgress(
@@ -68,7 +69,8 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
     }
 
     public Optional<ProgressLine> followProgress(
-            BufferedReader lines, String label, String warningPrefix, String failurePrefix) throws IOException {
+            BufferedReader lines, String label, String warningPrefix, String failurePrefix)
+            throws IOException {
         var printer = new ProgressPrinter(text -> report(label + ": " + text));
         for (var line = lines.readLine(); line != null; line = lines.readLine()) {
             var update = ProgressLine.parse(line);

@@ -15,18 +15,26 @@ public final class TextTable {
 
     /**
      * Prints a row for each element of a JSON array.
+     *
      * @param columns the names of the fields to print, from which the headings are derived
      */
     public static void print(PrintWriter out, JsonNode rows, String... columns) {
         var lines = new ArrayList<List<String>>();
         lines.add(List.of(columns).stream().map(TextTable::heading).toList());
-        rows.forEach(
-                row -> lines.add(List.of(columns).stream().map(field -> formatValue(row.path(field))).toList()));
+        rows.forEach(row ->
+                lines.add(
+                        List.of(columns).stream()
+                                .map(field -> formatValue(row.path(field)))
+                                .toList()));
         for (var line : lines) {
             var text = new StringBuilder();
             for (int i = 0; i < columns.length; i++) {
                 int column = i;
-                int width = lines.stream().mapToInt(cells -> cells.get(column).length()).max().orElse(0);
+                int width =
+                        lines.stream()
+                                .mapToInt(cells -> cells.get(column).length())
+                                .max()
+                                .orElse(0);
                 text.append(line.get(i)).repeat(" ", width - line.get(i).length() + 2);
             }
             out.println(text.toString().stripTrailing());
@@ -66,7 +74,10 @@ public final class TextTable {
     }
 
     private static int maxKeyLength(JsonNode object) {
-        return object.properties().stream().mapToInt(property -> property.getKey().length()).max().orElse(0);
+        return object.properties().stream()
+                .mapToInt(property -> property.getKey().length())
+                .max()
+                .orElse(0);
     }
 
     private static String pad(String name, int width) {

@@ -37,8 +37,7 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
     /** Exceeds the node's own time limit for a drill. */
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
-    @Spec
-    private CommandSpec spec;
+    @Spec private CommandSpec spec;
 
     @Parameters(arity = "0..1", paramLabel = "<server>", description = "Server name")
     private String server = "";
@@ -108,7 +107,9 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
                 session.client().rotateNodes();
             }
             var query = allowPowerOff ? "?switchOff=true" : "";
-            var finalStatus = awaitCompletion(session, path, session.client().sendWithoutBody("POST", path + query));
+            var finalStatus =
+                    awaitCompletion(
+                            session, path, session.client().sendWithoutBody("POST", path + query));
             var result = finalStatus.body().path("sentence").asText() + ".";
             session.print(finalStatus, () -> printResults(session.out(), finalStatus.body()));
             if (!finalStatus.body().path("asForecast").asBoolean()) {
@@ -166,6 +167,8 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
     }
 
     private static String describeOutcome(JsonNode outcome) {
-        return outcome.isNull() ? "stopped or deleted" : StatusCommands.WhatIfCommand.describeOutcome(outcome);
+        return outcome.isNull()
+                ? "stopped or deleted"
+                : StatusCommands.WhatIfCommand.describeOutcome(outcome);
     }
 }

@@ -17,7 +17,8 @@ final class DrillScheduleEditor {
     }
 
     /** Schedules monthly drills at a time of day in this machine's time zone. */
-    static void enable(Session session, String timeOfDay, boolean allowPowerOff) throws InterruptedException {
+    static void enable(Session session, String timeOfDay, boolean allowPowerOff)
+            throws InterruptedException {
         var body = ApiClient.MAPPER.createObjectNode();
         body.put("at", timeOfDay);
         body.put("zone", ZoneId.systemDefault().getId());
@@ -38,7 +39,9 @@ final class DrillScheduleEditor {
                 schedule.path("at").isNull()
                         ? "No drills are scheduled."
                         : "Drills run once a month at %s (%s), on a different day for each server."
-                                .formatted(schedule.path("at").asText(), schedule.path("zone").asText()));
+                                .formatted(
+                                        schedule.path("at").asText(),
+                                        schedule.path("zone").asText()));
         var rows = ApiClient.MAPPER.createArrayNode();
         for (var drill : schedule.path("last")) {
             rows.addObject()

@@ -89,19 +89,26 @@ public final class ImageCommand extends ApiCommand {
             var completion =
                     upload
                             ? upload(session, path, imageName, sha256)
-                            : session.followProgress("PUT", requestPath, imageName, "WARNING: ", "Import failed: ")
+                            : session.followProgress(
+                                            "PUT",
+                                            requestPath,
+                                            imageName,
+                                            "WARNING: ",
+                                            "Import failed: ")
                                     .orElseThrow(() ->
                                             new CliException(
                                                     "Lost the connection to the server that was importing the image.",
                                                     "Check belay image list, and retry if the image is missing."));
             var result =
                     "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
-                            .formatted(completion.result().path("name").asText(), completion.server());
+                            .formatted(
+                                    completion.result().path("name").asText(), completion.server());
             session.println(session.json() ? completion.toJson() : result);
         });
     }
 
-    private static ProgressLine upload(Session session, Path file, String name, Optional<String> sha256)
+    private static ProgressLine upload(
+            Session session, Path file, String name, Optional<String> sha256)
             throws IOException, InterruptedException {
         long length = file.toFile().length();
         if (!Files.isReadable(file) || !Files.isRegularFile(file) || length == 0) {
@@ -117,7 +124,8 @@ public final class ImageCommand extends ApiCommand {
                             if (progress.percent() > reported.getAndSet(progress.percent())) {
                                 session.report(
                                         "Uploading %s: %d%% (%s)"
-                                                .formatted(name, progress.percent(), progress.text()));
+                                                .formatted(
+                                                        name, progress.percent(), progress.text()));
                             }
                         });
         try (var in =
@@ -149,8 +157,7 @@ public final class ImageCommand extends ApiCommand {
                 .replaceAll("^[._-]+", "");
     }
 
-    @Command(
-            description = "List images, the servers that store them and the VMs that use them.")
+    @Command(description = "List images, the servers that store them and the VMs that use them.")
     int list() {
         return connection.run(session -> {
             var response = session.client().get("/images");
@@ -171,7 +178,9 @@ public final class ImageCommand extends ApiCommand {
                                 "servers",
                                 "vms");
                         for (var image : response.body()) {
-                            image.path("lacking").forEach(missingCopy -> printMissingCopy(session, image, missingCopy));
+                            image.path("lacking")
+                                    .forEach(missingCopy ->
+                                            printMissingCopy(session, image, missingCopy));
                         }
                     });
         });
@@ -186,8 +195,7 @@ public final class ImageCommand extends ApiCommand {
                                 missingCopy.path("why").asText()));
     }
 
-    @Command(
-            description = "Remove an image from all servers. Fails if a VM uses it.")
+    @Command(description = "Remove an image from all servers. Fails if a VM uses it.")
     int remove(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("DELETE", ApiPaths.image(name));

@@ -20,6 +20,7 @@ import java.util.StringJoiner;
  * Waits until all VMs have left a server that is entering maintenance mode, and reports their
  * progress on stderr. The queried node may lag behind, so its responses are ignored until they
  * reflect the maintenance request.
+ *
  * @param path the server's API path
  * @param restartVms whether the request allows VMs to be restarted on other servers
  */
@@ -27,7 +28,8 @@ public record EvacuationProgress(
         Session session, String path, String serverName, boolean restartVms, WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration TRANSFER_REPORT_INTERVAL = Duration.ofSeconds(10);
-    public static final Set<String> DOWN_STATES = Set.of("unreachable", "fencing", "fenced", "frozen");
+    public static final Set<String> DOWN_STATES =
+            Set.of("unreachable", "fencing", "fenced", "frozen");
 
     /** How long the cluster may take to find a server for the standby copy of an evacuated VM. */
     public static final Duration SECONDARY_SEARCH_TIMEOUT = Duration.ofSeconds(5);
@@ -55,22 +57,30 @@ public record EvacuationProgress(
             var maintenance = response.body().path("maintenance");
             if (maintenance.isNull() && hasSeenMaintenance) {
                 throw new CliException(
-                        "Someone else took server '%s' out of maintenance mode.".formatted(serverName),
+                        "Someone else took server '%s' out of maintenance mode."
+                                .formatted(serverName),
                         "To see who: belay events");
             }
             hasSeenMaintenance |= !maintenance.isNull();
             var elapsed = startNanos.elapsed();
             if (reflectsRequest(maintenance)) {
-                reasonsByRemainingVm = reportChanges(reasonsByRemainingVm, remainingVms(maintenance), elapsed);
+                reasonsByRemainingVm =
+                        reportChanges(reasonsByRemainingVm, remainingVms(maintenance), elapsed);
                 seenVms.addAll(reasonsByRemainingVm.keySet());
                 if (maintenance.path("empty").asBoolean()) {
                     return awaitUnprotectedVmList(response, seenVms);
                 }
-                var downServers = countStuckVms(maintenance) == reasonsByRemainingVm.size() ? downServers() : List.<String>of();
+                var downServers =
+                        countStuckVms(maintenance) == reasonsByRemainingVm.size()
+                                ? downServers()
+                                : List.<String>of();
                 if (countStuckVms(maintenance) < reasonsByRemainingVm.size()) {
                     lastProgressNanos = TimeMark.now();
-                } else if (lastProgressNanos.isOlderThan(downServers.isEmpty() ? STALL_TIMEOUT : STALL_TIMEOUT_IF_SERVER_DOWN)) {
-                    throw incompleteEvacuationError("Server '%s' could not be fully evacuated".formatted(serverName), reasonsByRemainingVm);
+                } else if (lastProgressNanos.isOlderThan(
+                        downServers.isEmpty() ? STALL_TIMEOUT : STALL_TIMEOUT_IF_SERVER_DOWN)) {
+                    throw incompleteEvacuationError(
+                            "Server '%s' could not be fully evacuated".formatted(serverName),
+                            reasonsByRemainingVm);
                 }
                 if (!downServers.isEmpty() && reportedDownServers.add(downServers)) {
                     session.report(
@@ -163,7 +173,8 @@ public record EvacuationProgress(
         var reasonsByRemainingVm = new LinkedHashMap<String, String>();
         maintenance
                 .path("remaining")
-                .forEach(vm -> reasonsByRemainingVm.put(vm.path("vm").asText(), vm.path("why").asText()));
+                .forEach(vm ->
+                        reasonsByRemainingVm.put(vm.path("vm").asText(), vm.path("why").asText()));
         return reasonsByRemainingVm;
     }
 
@@ -188,7 +199,8 @@ public record EvacuationProgress(
         return current;
     }
 
-    private CliException incompleteEvacuationError(String summary, Map<String, String> reasonsByRemainingVm) {
+    private CliException incompleteEvacuationError(
+            String summary, Map<String, String> reasonsByRemainingVm) {
         var reasons = new StringJoiner("; ");
         reasons.setEmptyValue("the queried node does not show the evacuation yet");
         reasonsByRemainingVm.forEach((vm, reason) -> reasons.add(vm + ": " + reason));

@@ -22,9 +22,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** Implements {@code belay server}, which manages the cluster's nodes. */
-@Command(
-        name = "server",
-        description = "Manage the cluster's servers and witnesses.")
+@Command(name = "server", description = "Manage the cluster's servers and witnesses.")
 public final class ServerCommand extends ApiCommand {
 
     public ServerCommand(Environment environment) {
@@ -118,7 +116,8 @@ public final class ServerCommand extends ApiCommand {
                         .filter(node -> !node.path("reachable").asBoolean())
                         .map(node -> node.path("name").asText())
                         .toList();
-        boolean hasCriticalVoter = nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
+        boolean hasCriticalVoter =
+                nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
         return hasCriticalVoter && !unreachableVoters.isEmpty()
                 ? Optional.of(
                         "QUORUM AT RISK: with %s down, losing one more voting node breaks quorum and pauses all VMs. Bring all voting nodes back before you shut down another"
@@ -149,9 +148,11 @@ public final class ServerCommand extends ApiCommand {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("POST", "/servers");
             var joinTicket = response.body();
-            var joinArguments = joinTicket.path("address").asText() + " " + joinTicket.path("token").asText();
+            var joinArguments =
+                    joinTicket.path("address").asText() + " " + joinTicket.path("token").asText();
             session.printLine(
-                    response, () -> "On the new machine, within an hour:  belay join " + joinArguments);
+                    response,
+                    () -> "On the new machine, within an hour:  belay join " + joinArguments);
         });
     }
 
@@ -165,7 +166,8 @@ public final class ServerCommand extends ApiCommand {
             var response = session.client().sendWithoutBody("DELETE", ApiPaths.server(name));
             var remainingNodes = TextTable.join(response.body().path("nodes"));
             session.printLine(
-                    response, () -> name + " was removed. Remaining cluster nodes: " + remainingNodes);
+                    response,
+                    () -> name + " was removed. Remaining cluster nodes: " + remainingNodes);
         });
     }
 
@@ -173,7 +175,9 @@ public final class ServerCommand extends ApiCommand {
     int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return connection.run(session -> {
             var response = session.client().get(ApiPaths.server(name));
-            session.print(response, () -> TextTable.printFields(session.out(), flattenComponents(response.body())));
+            session.print(
+                    response,
+                    () -> TextTable.printFields(session.out(), flattenComponents(response.body())));
         });
     }
 
@@ -186,7 +190,8 @@ public final class ServerCommand extends ApiCommand {
         for (var component : node.path("components")) {
             var reason = component.path("why").asText();
             components.put(
-                    (component.path("kind").asText() + " " + component.path("name").asText()).strip(),
+                    (component.path("kind").asText() + " " + component.path("name").asText())
+                            .strip(),
                     component.path("health").asText() + (reason.isEmpty() ? "" : ": " + reason));
         }
         return components.isEmpty()
@@ -194,11 +199,13 @@ public final class ServerCommand extends ApiCommand {
                 : node.<ObjectNode>deepCopy().<ObjectNode>set("components", components);
     }
 
-    @Command(
-            description = "Release a server from quarantine so that it can receive VMs again.")
+    @Command(description = "Release a server from quarantine so that it can receive VMs again.")
     int release(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return connection.run(session ->
-                printServerState(session, session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/release")));
+                printServerState(
+                        session,
+                        session.client()
+                                .sendWithoutBody("POST", ApiPaths.server(name) + "/release")));
     }
 
     @Command(
@@ -239,7 +246,8 @@ public final class ServerCommand extends ApiCommand {
         return connection.run(session ->
                 printServerState(
                         session,
-                        session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/activate")));
+                        session.client()
+                                .sendWithoutBody("POST", ApiPaths.server(name) + "/activate")));
     }
 
     @Command(
@@ -259,8 +267,10 @@ public final class ServerCommand extends ApiCommand {
                                     "Confirm that you have personally checked that the server is off")
                     boolean userConfirmed) {
         return connection.run(session -> {
-            var body = ApiClient.MAPPER.createObjectNode().put("confirm", userConfirmed ? name : "");
-            printServerState(session, session.client().post(ApiPaths.server(name) + "/confirm-off", body));
+            var body =
+                    ApiClient.MAPPER.createObjectNode().put("confirm", userConfirmed ? name : "");
+            printServerState(
+                    session, session.client().post(ApiPaths.server(name) + "/confirm-off", body));
         });
     }
 
@@ -271,7 +281,9 @@ public final class ServerCommand extends ApiCommand {
             })
     int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return connection.run(session -> {
-            printServerState(session, session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/readmit"));
+            printServerState(
+                    session,
+                    session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/readmit"));
             if (!session.json()) {
                 session.println("Now start the node. It will catch up automatically.");
             }
@@ -312,8 +324,7 @@ public final class ServerCommand extends ApiCommand {
         return connection.run(session -> table.print(session, ApiPaths.server(name)));
     }
 
-    @Command(
-            description = "List the bridges that VMs can be attached to.")
+    @Command(description = "List the bridges that VMs can be attached to.")
     int bridges() {
         return connection.run(
                 session -> session.printTable(session.client().get("/bridges"), "name", "servers"));

@@ -14,8 +14,7 @@ public final class AlertCommand extends ApiCommand {
         super(environment);
     }
 
-    @Command(
-            description = "Send a test alert from the queried node and report the result.")
+    @Command(description = "Send a test alert from the queried node and report the result.")
     int test() {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("POST", "/alerts/test");
@@ -25,8 +24,11 @@ public final class AlertCommand extends ApiCommand {
                         "Set belay.alerts.mail, command or webhook in its belay.conf, and restart it.");
             }
             var channels = response.body();
-            session.print(response, () -> channels.forEach(channel -> session.println(formatResult(channel))));
-            if (channels.valueStream().anyMatch(channel -> !channel.path("fault").asText().isEmpty())) {
+            session.print(
+                    response,
+                    () -> channels.forEach(channel -> session.println(formatResult(channel))));
+            if (channels.valueStream()
+                    .anyMatch(channel -> !channel.path("fault").asText().isEmpty())) {
                 throw new CliException(
                         "An alert channel failed.",
                         "Fix it on all nodes, because any of them may send alerts. If a webhook rejects the payload, set belay.alerts.webhook-format.");
@@ -38,7 +40,8 @@ public final class AlertCommand extends ApiCommand {
         var error = channel.path("fault").asText();
         // Older Belay versions omit the recipient.
         var recipient = channel.path("said").asText();
-        var outcome = !error.isEmpty() ? error : recipient.isEmpty() ? "sent" : "sent to " + recipient;
+        var outcome =
+                !error.isEmpty() ? error : recipient.isEmpty() ? "sent" : "sent to " + recipient;
         return channel.path("way").asText() + ": " + outcome;
     }
 }

@@ -20,9 +20,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** Implements {@code belay events}, which prints the cluster's event log from a given offset. */
-@Command(
-        name = "events",
-        description = "Show or follow cluster events.")
+@Command(name = "events", description = "Show or follow cluster events.")
 public final class EventsCommand extends ApiCommand implements Callable<Integer> {
     private static final String AUDIT_EVENT_TYPE = "Asked";
     private static final int PAGE_SIZE = 500;
@@ -68,7 +66,9 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
         while (true) {
             var response =
                     session.client()
-                            .get("/events?from=%d&max=%d%s".formatted(nextOffset, PAGE_SIZE, filterQuery()));
+                            .get(
+                                    "/events?from=%d&max=%d%s"
+                                            .formatted(nextOffset, PAGE_SIZE, filterQuery()));
             var events = response.body().path("events");
             // Print the first page even if it is empty, so that --json always produces output.
             if (!events.isEmpty() || nextOffset == startOffset) {
@@ -95,7 +95,9 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
         long nextOffset = startOffset;
         while (true) {
             try (var lines =
-                    session.client().openStream("GET", "/events/stream?from=" + nextOffset + filterQuery())) {
+                    session.client()
+                            .openStream(
+                                    "GET", "/events/stream?from=" + nextOffset + filterQuery())) {
                 for (var line = lines.readLine(); line != null; line = lines.readLine()) {
                     var resumeOffset = printStreamLine(session, line);
                     nextOffset = resumeOffset.isPresent() ? resumeOffset.getAsLong() : nextOffset;
@@ -113,7 +115,8 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
      * Handles one line of the SSE stream. If the line contains an event, prints the event and
      * returns the next offset.
      */
-    private static OptionalLong printStreamLine(Session session, String line) throws JsonProcessingException {
+    private static OptionalLong printStreamLine(Session session, String line)
+            throws JsonProcessingException {
         if (!line.startsWith("data:") || line.length() <= "data:".length()) {
             return OptionalLong.empty();
         }

@@ -3,9 +3,9 @@ package dev.belay.cli.status;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
+import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.TextTable;
-import dev.belay.cli.common.ConnectionOptions;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -93,8 +93,16 @@ public final class StatusCommands {
             out.println(forecast.path("sentence").asText() + ". " + forecast.path("why").asText());
             for (var vmOutcome : forecast.path("fates")) {
                 var replicaServer = vmOutcome.path("copyOn");
-                var replicaSuffix = replicaServer.isNull() ? "" : "; then replicates to " + replicaServer.asText();
-                out.println("  %s %s%s".formatted(vmOutcome.path("vm").asText(), describeOutcome(vmOutcome), replicaSuffix));
+                var replicaSuffix =
+                        replicaServer.isNull()
+                                ? ""
+                                : "; then replicates to " + replicaServer.asText();
+                out.println(
+                        "  %s %s%s"
+                                .formatted(
+                                        vmOutcome.path("vm").asText(),
+                                        describeOutcome(vmOutcome),
+                                        replicaSuffix));
             }
         }
 

@@ -26,12 +26,14 @@ final class SystemdNodeService implements NodeService {
     @Override
     public boolean runsFrom(Path versionDir) throws IOException, InterruptedException {
         return runsFrom(
-                Path.of("/proc", systemctl("show", "--property=MainPID", "--value", UNIT)), versionDir);
+                Path.of("/proc", systemctl("show", "--property=MainPID", "--value", UNIT)),
+                versionDir);
     }
 
     /**
      * Returns whether the process uses the current jars in {@code versionDir}. Comparing paths is
      * not enough, because a source build replaces the jars without changing their paths.
+     *
      * @param process the process's directory in /proc
      */
     static boolean runsFrom(Path process, Path versionDir) throws IOException {
@@ -43,7 +45,8 @@ final class SystemdNodeService implements NodeService {
             return false;
         }
         try (var descriptors = Files.list(process.resolve("fd"))) {
-            return descriptors.map(SystemdNodeService::linkTarget)
+            return descriptors
+                    .map(SystemdNodeService::linkTarget)
                     .noneMatch(file -> file.startsWith(jarDir) && file.endsWith(" (deleted)"));
         } catch (AccessDeniedException _) {
             throw new CliException("Only root can inspect the local node.", "Run as root.");

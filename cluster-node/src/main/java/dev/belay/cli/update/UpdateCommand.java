@@ -3,15 +3,15 @@ package dev.belay.cli.update;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.WaitLimit;
 import dev.belay.cluster.version.BuildVersion;
 import dev.belay.installed.InstalledVersions;
-import dev.belay.installed.InstalledVersions.Version;
 import dev.belay.installed.InstalledVersions.Link;
+import dev.belay.installed.InstalledVersions.Version;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -83,7 +83,9 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     UpdateCommand(
-            Environment environment, NodeService service, Optional<InstalledVersions> installedVersions) {
+            Environment environment,
+            NodeService service,
+            Optional<InstalledVersions> installedVersions) {
         connection = new ConnectionOptions(environment, true);
         this.service = service;
         this.installedVersions = installedVersions;
@@ -107,7 +109,8 @@ public final class UpdateCommand implements Callable<Integer> {
     private void update(Session session) throws IOException, InterruptedException {
         var node = session.client().get("/health/ready").body().path("node").asText();
         var newest = installedVersions.flatMap(installed -> installed.get(Link.NEWEST));
-        if (service.runsFrom(newest.map(Version::directory).orElseGet(UpdateCommand::installationDir))) {
+        if (service.runsFrom(
+                newest.map(Version::directory).orElseGet(UpdateCommand::installationDir))) {
             session.err().println("%s is already running %s.".formatted(node, currentRelease()));
         } else {
             new UpdateGuard(session).check(node);
@@ -120,7 +123,8 @@ public final class UpdateCommand implements Callable<Integer> {
 
     private void rollBack(Session session) throws IOException, InterruptedException {
         var previous =
-                installedVersions.flatMap(installed -> installed.get(Link.PREVIOUS))
+                installedVersions
+                        .flatMap(installed -> installed.get(Link.PREVIOUS))
                         .orElseThrow(() ->
                                 new CliException(
                                         "This machine has no previous version to roll back to.",
@@ -150,14 +154,18 @@ public final class UpdateCommand implements Callable<Integer> {
         if (!unsupportedSettings.isEmpty()) {
             throw new CliException(
                     "Nothing was changed: %s does not support %s and would fail to start."
-                            .formatted(baseVersion(previous.name()), String.join(", ", unsupportedSettings)),
+                            .formatted(
+                                    baseVersion(previous.name()),
+                                    String.join(", ", unsupportedSettings)),
                     "Remove the unsupported settings from /etc/belay/belay.conf first.");
         }
         var node = readiness.map(body -> body.path("node").asText()).orElse("The local node");
         if (readiness.isPresent() && service.runsFrom(previous.directory())) {
             installedVersions.orElseThrow().setCurrent(previous);
             session.err()
-                    .println("%s is already running %s.".formatted(node, baseVersion(previous.name())));
+                    .println(
+                            "%s is already running %s."
+                                    .formatted(node, baseVersion(previous.name())));
             return;
         }
         session.client()
@@ -223,7 +231,8 @@ public final class UpdateCommand implements Callable<Integer> {
         }
         if (response.isPresent()) {
             var status = response.get();
-            session.printLine(status, () -> describeRollout(status.body(), currentRelease(), Instant.now()));
+            session.printLine(
+                    status, () -> describeRollout(status.body(), currentRelease(), Instant.now()));
         }
     }
 
@@ -259,7 +268,9 @@ public final class UpdateCommand implements Callable<Integer> {
             return "All nodes have %s.".formatted(release);
         }
         return "All nodes have %s. The update becomes final in %s. To finalize it now: belay update --finish"
-                .formatted(release, formatMinutes(Duration.between(now, Instant.parse(finalAt.asText()))));
+                .formatted(
+                        release,
+                        formatMinutes(Duration.between(now, Instant.parse(finalAt.asText()))));
     }
 
     private static String formatMinutes(Duration time) {

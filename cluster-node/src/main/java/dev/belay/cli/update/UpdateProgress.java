@@ -16,11 +16,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * Waits for the cluster to recover from a node restart, and reports progress on stderr. Recovery is
  * complete when the node is ready and every VM has regained its protection against server failure.
+ *
  * @param vmsBefore the state of all VMs before the restart, by name
  * @param startNanos when the restart was requested
  */
 record UpdateProgress(
-        Session session, String node, Map<String, VmStatus> vmsBefore, TimeMark startNanos, WaitLimit limit) {
+        Session session,
+        String node,
+        Map<String, VmStatus> vmsBefore,
+        TimeMark startNanos,
+        WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
 
@@ -32,7 +37,10 @@ record UpdateProgress(
 
     static Map<String, VmStatus> vmsByName(Response response) {
         var vms = new LinkedHashMap<String, VmStatus>();
-        response.body().valueStream().map(VmStatus::of).forEach(vm -> vms.putIfAbsent(vm.name(), vm));
+        response.body()
+                .valueStream()
+                .map(VmStatus::of)
+                .forEach(vm -> vms.putIfAbsent(vm.name(), vm));
         return vms;
     }
 
@@ -67,10 +75,15 @@ record UpdateProgress(
         int keptRunningCount = localVms.size() - interruptedVms.size();
         return switch (keptRunningCount) {
             case 0 -> "";
-            case 1 -> interruptedVms.isEmpty() ? "; its VM kept running" : "; one of its VMs kept running";
+            case 1 ->
+                    interruptedVms.isEmpty()
+                            ? "; its VM kept running"
+                            : "; one of its VMs kept running";
             default ->
                     "; %s %d VMs kept running"
-                            .formatted(interruptedVms.isEmpty() ? "its" : "the other", keptRunningCount);
+                            .formatted(
+                                    interruptedVms.isEmpty() ? "its" : "the other",
+                                    keptRunningCount);
         };
     }
 
@@ -119,9 +132,12 @@ record UpdateProgress(
             // "transfer" field.
             boolean isSyncing =
                     currentVms.orElse(Map.of()).values().stream()
-                            .anyMatch(vm -> unprotected.contains(vm.name()) && vm.syncPercent() >= 0);
+                            .anyMatch(
+                                    vm -> unprotected.contains(vm.name()) && vm.syncPercent() >= 0);
             if (limit.isExceeded(startNanos.elapsed(), isSyncing)) {
-                var vms = String.join(" and ", unprotected) + (unprotected.size() == 1 ? " is" : " are");
+                var vms =
+                        String.join(" and ", unprotected)
+                                + (unprotected.size() == 1 ? " is" : " are");
                 throw new CliException(
                         "Timed out after %d s: %s not protected yet."
                                 .formatted(limit.seconds(), vms),
@@ -138,7 +154,9 @@ record UpdateProgress(
     }
 
     private static String describeRecovery(VmStatus vm) {
-        return vm.syncPercent() >= 0 ? "syncing, %d%%".formatted(vm.syncPercent()) : vm.explanation();
+        return vm.syncPercent() >= 0
+                ? "syncing, %d%%".formatted(vm.syncPercent())
+                : vm.explanation();
     }
 
     private boolean wasProtected(String vm) {

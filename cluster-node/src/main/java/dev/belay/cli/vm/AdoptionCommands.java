@@ -98,7 +98,8 @@ final class AdoptionCommands {
 
     static void postAndPrintResult(Session session, String name, String action)
             throws IOException, InterruptedException {
-        awaitAndPrintResult(session, session.client().openStream("POST", ApiPaths.vm(name) + action), name);
+        awaitAndPrintResult(
+                session, session.client().openStream("POST", ApiPaths.vm(name) + action), name);
     }
 
     private static void awaitAndPrintResult(Session session, BufferedReader lines, String name)

@@ -8,7 +8,8 @@ import dev.belay.cli.common.Session;
 final class ConsoleLogPrinter {
     private ConsoleLogPrinter() {}
 
-    static void print(Session session, String vm, TextResponse console) throws InterruptedException {
+    static void print(Session session, String vm, TextResponse console)
+            throws InterruptedException {
         if (session.json()) {
             var json = ApiClient.MAPPER.createObjectNode().put("name", vm);
             json.put("server", console.server().orElse(null));

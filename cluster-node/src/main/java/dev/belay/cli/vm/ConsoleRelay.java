@@ -26,6 +26,7 @@ final class ConsoleRelay implements WebSocket.Listener {
 
     /**
      * Relays data, and blocks until either side closes the connection.
+     *
      * @param toGuest the local input, which is read on a separate thread
      * @return a message for the user if the remote side ended the connection, or "" otherwise
      */

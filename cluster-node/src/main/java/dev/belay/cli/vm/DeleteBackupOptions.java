@@ -1,9 +1,9 @@
 package dev.belay.cli.vm;
 
-import dev.belay.cli.client.CliException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import java.util.List;
 import picocli.CommandLine.Option;
@@ -48,7 +48,8 @@ final class DeleteBackupOptions {
         }
     }
 
-    private static boolean hasBackupSchedule(Session session, String name) throws InterruptedException {
+    private static boolean hasBackupSchedule(Session session, String name)
+            throws InterruptedException {
         return session.client().get("/backups").body().findValuesAsText("vm").contains(name);
     }
 

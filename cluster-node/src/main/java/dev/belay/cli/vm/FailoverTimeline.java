@@ -51,7 +51,11 @@ final class FailoverTimeline {
                                     location,
                                     " ".repeat(width - location.length()),
                                     step.path("what").asText(),
-                                    durationMillis.isNull() ? "" : " (took " + formatSeconds(durationMillis.asLong()) + ")"));
+                                    durationMillis.isNull()
+                                            ? ""
+                                            : " (took "
+                                                    + formatSeconds(durationMillis.asLong())
+                                                    + ")"));
         }
     }
 

@@ -47,13 +47,18 @@ final class SnapshotCommands {
             return run(session -> {
                 var path = ApiPaths.vm(name) + "/snapshots?as=" + ApiPaths.encode(snapshot);
                 if (waitUntilSaved) {
-                    var completion = session.followToCompletion(session.client().openStream("POST", path), name);
+                    var completion =
+                            session.followToCompletion(
+                                    session.client().openStream("POST", path), name);
                     session.println(
                             session.json()
                                     ? completion.toJson()
                                     : "Snapshot %s of %s is saved in %s on server %s."
                                             .formatted(
-                                                    snapshot, name, completion.backupDirectory(), completion.server()));
+                                                    snapshot,
+                                                    name,
+                                                    completion.backupDirectory(),
+                                                    completion.server()));
                 } else {
                     session.printLine(
                             session.client().startTask(path),
@@ -65,9 +70,7 @@ final class SnapshotCommands {
         }
     }
 
-    @Command(
-            name = "snapshots",
-            description = "List or remove snapshots.")
+    @Command(name = "snapshots", description = "List or remove snapshots.")
     static final class ListOrRemoveSnapshots extends VmSubcommand {
         @Parameters(
                 arity = "0..1",
@@ -95,22 +98,32 @@ final class SnapshotCommands {
         public Integer call() {
             return run(session -> {
                 var backups = new BackupList(session);
-                boolean useDeletedVms = forDeletedVms || (name.isPresent() && backups.isDeletedVm(name.get()));
+                boolean useDeletedVms =
+                        forDeletedVms || (name.isPresent() && backups.isDeletedVm(name.get()));
                 if (snapshotToRemove.isEmpty()) {
-                    backups.print(useDeletedVms ? backups.listForDeletedVms(name) : listForExistingVms(backups), true, includeUnusable);
+                    backups.print(
+                            useDeletedVms
+                                    ? backups.listForDeletedVms(name)
+                                    : listForExistingVms(backups),
+                            true,
+                            includeUnusable);
                     return;
                 }
                 var path =
-                        ApiPaths.vm(name.orElse("")) + "/backups/" + ApiPaths.encode(snapshotToRemove.get());
+                        ApiPaths.vm(name.orElse(""))
+                                + "/backups/"
+                                + ApiPaths.encode(snapshotToRemove.get());
                 session.printLine(
                         useDeletedVms
-                                ? backups.remove(findSnapshotOfDeletedVm(backups, snapshotToRemove.get()))
+                                ? backups.remove(
+                                        findSnapshotOfDeletedVm(backups, snapshotToRemove.get()))
                                 : session.client().sendWithoutBody("DELETE", path),
                         () -> snapshotToRemove.get() + " was removed.");
             });
         }
 
-        private List<ObjectNode> listForExistingVms(BackupList backups) throws InterruptedException {
+        private List<ObjectNode> listForExistingVms(BackupList backups)
+                throws InterruptedException {
             if (name.isPresent()) {
                 return backups.listForVm(name.get());
             }
@@ -158,8 +171,7 @@ final class SnapshotCommands {
                         "Return to the disks that the last revert replaced. The VM must be stopped, and its current disks are kept")
         private boolean undo;
 
-        @Spec
-        private CommandSpec spec;
+        @Spec private CommandSpec spec;
 
         @Option(
                 names = {"-y", "--yes"},
@@ -206,7 +218,8 @@ final class SnapshotCommands {
 
         private String confirmationPrompt(Session session) throws InterruptedException {
             var disksToDetach =
-                    BackupList.filterByName(new BackupList(session).listForVm(name), snapshot).stream()
+                    BackupList.filterByName(new BackupList(session).listForVm(name), snapshot)
+                            .stream()
                             .flatMap(row -> row.path("detaches").valueStream())
                             .map(JsonNode::asText)
                             .collect(Collectors.joining(", "));
@@ -220,7 +233,8 @@ final class SnapshotCommands {
         }
 
         private void undo(Session session) throws InterruptedException {
-            var response = session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "/revert");
+            var response =
+                    session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "/revert");
             VmOutput.printWarnings(session, response.body());
             session.printLine(
                     response,
@@ -256,7 +270,9 @@ final class SnapshotCommands {
                         ApiPaths.vm(name)
                                 + "/clone?as="
                                 + ApiPaths.encode(cloneName)
-                                + sourceSnapshot.map(text -> "&from=" + ApiPaths.encode(text)).orElse("");
+                                + sourceSnapshot
+                                        .map(text -> "&from=" + ApiPaths.encode(text))
+                                        .orElse("");
                 session.followToCompletion(session.client().openStream("POST", path), name);
                 session.printLine(
                         session.client().get(ApiPaths.vm(cloneName)),

@@ -36,7 +36,13 @@ final class SpecEditor {
         var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), originalYaml);
         // Run the editor through a shell, because $VISUAL and $EDITOR may include arguments.
         int exitCode =
-                Tool.of(List.of("sh", "-c", "${VISUAL:-${EDITOR:-vi}} \"$1\"", "sh", file.toString()))
+                Tool.of(
+                                List.of(
+                                        "sh",
+                                        "-c",
+                                        "${VISUAL:-${EDITOR:-vi}} \"$1\"",
+                                        "sh",
+                                        file.toString()))
                         .withRedirects(Redirect.INHERIT, Redirect.INHERIT, Redirect.INHERIT)
                         .spawn()
                         .waitFor();
@@ -55,7 +61,8 @@ final class SpecEditor {
             return;
         }
         try {
-            if (!editableFields(session.client().get(ApiPaths.vm(name)).body()).equals(editableFields(vm))) {
+            if (!editableFields(session.client().get(ApiPaths.vm(name)).body())
+                    .equals(editableFields(vm))) {
                 throw new CliException(
                         "Someone else changed the VM while you were editing. Nothing was changed.",
                         recoveryHint);
@@ -72,6 +79,9 @@ final class SpecEditor {
 
     private static ObjectNode editableFields(JsonNode vm) {
         return vm.<ObjectNode>deepCopy()
-                .remove(SpecFields.STATUS_FIELDS.stream().filter(field -> !field.equals("name")).toList());
+                .remove(
+                        SpecFields.STATUS_FIELDS.stream()
+                                .filter(field -> !field.equals("name"))
+                                .toList());
     }
 }

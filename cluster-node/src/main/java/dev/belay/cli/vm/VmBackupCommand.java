@@ -6,8 +6,8 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
-import dev.belay.cli.common.Session;
 import dev.belay.cli.common.ConnectionOptions;
+import dev.belay.cli.common.Session;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.ZoneId;
@@ -93,14 +93,14 @@ final class VmBackupCommand extends VmSubcommand {
             description = "With --every day: local time of day. Default: 03:00")
     private Optional<String> timeOfDay = Optional.empty();
 
-    @Spec
-    private CommandSpec spec;
+    @Spec private CommandSpec spec;
 
     @Override
     public Integer call() {
-        findUsageError().ifPresent(error -> {
-            throw new ParameterException(spec.commandLine(), error);
-        });
+        findUsageError()
+                .ifPresent(error -> {
+                    throw new ParameterException(spec.commandLine(), error);
+                });
         if (directoryToVerify.isPresent()) {
             return verify(directoryToVerify.get());
         }
@@ -115,7 +115,8 @@ final class VmBackupCommand extends VmSubcommand {
         var exitCode = new AtomicInteger(ConnectionOptions.EXIT_FAILURE);
         run(session ->
                 exitCode.set(
-                        switch (new BackupVerifier(session.err()).verifyAndReport(directory, session)) {
+                        switch (new BackupVerifier(session.err())
+                                .verifyAndReport(directory, session)) {
                             case INTACT -> 0;
                             case UNVERIFIABLE -> EXIT_NOT_VERIFIED;
                             case DAMAGED -> ConnectionOptions.EXIT_FAILURE;
@@ -138,7 +139,8 @@ final class VmBackupCommand extends VmSubcommand {
         }
         if (frequency.equals("never")) {
             return Optional.of("--to, --keep and --at cannot be used with --every never")
-                    .filter(_ -> !targetDir.isEmpty() || keepCount.isPresent() || timeOfDay.isPresent());
+                    .filter(_ ->
+                            !targetDir.isEmpty() || keepCount.isPresent() || timeOfDay.isPresent());
         }
         if (!frequency.isEmpty() && !frequency.equals("day")) {
             return Optional.of("--every must be day or never, not '%s'".formatted(frequency));
@@ -156,8 +158,11 @@ final class VmBackupCommand extends VmSubcommand {
         timeOfDay.ifPresent(time -> body.put("at", time));
         var response = session.client().send("PUT", schedulePath(), Content.json(body));
         var schedules =
-                response.body().valueStream().filter(schedule -> schedule.path("vm").asText().equals(name));
-        session.print(response, () -> schedules.map(this::describeSchedule).forEach(session::println));
+                response.body()
+                        .valueStream()
+                        .filter(schedule -> schedule.path("vm").asText().equals(name));
+        session.print(
+                response, () -> schedules.map(this::describeSchedule).forEach(session::println));
     }
 
     private String describeSchedule(JsonNode schedule) {
@@ -170,7 +175,8 @@ final class VmBackupCommand extends VmSubcommand {
                         schedule.hasNonNull("saved") || schedule.hasNonNull("failed")
                                 ? ""
                                 : ", and the first backup starts now",
-                        keepCount.map("Scheduled backups to keep: %d"::formatted)
+                        keepCount
+                                .map("Scheduled backups to keep: %d"::formatted)
                                 .orElse("All backups are kept because --keep was not given"));
     }
 
@@ -209,9 +215,12 @@ final class VmBackupCommand extends VmSubcommand {
             return;
         }
         out.println(
-                "%s backed up to %s on server %s.".formatted(name, completion.backupDirectory(), completion.server()));
+                "%s backed up to %s on server %s."
+                        .formatted(name, completion.backupDirectory(), completion.server()));
         out.flush();
         // Report removals on stderr, because scripts read the new backup's name from stdout.
-        completion.removedBackups().forEach(removed -> session.report("Removed the older backup " + removed));
+        completion
+                .removedBackups()
+                .forEach(removed -> session.report("Removed the older backup " + removed));
     }
 }

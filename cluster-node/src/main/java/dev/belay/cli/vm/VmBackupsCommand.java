@@ -36,7 +36,9 @@ final class VmBackupsCommand extends VmSubcommand {
                 var backups = new BackupList(session);
                 boolean useDeletedVms = forDeletedVms || backups.isDeletedVm(name.get());
                 backups.print(
-                        useDeletedVms ? backups.listForDeletedVms(name) : backups.listForVm(name.get()),
+                        useDeletedVms
+                                ? backups.listForDeletedVms(name)
+                                : backups.listForVm(name.get()),
                         false,
                         false);
             });
@@ -61,7 +63,10 @@ final class VmBackupsCommand extends VmSubcommand {
                     .put("keep", schedule.path("keep").asText("all"))
                     .put(
                             "at",
-                            "%s %s".formatted(schedule.path("at").asText(), schedule.path("zone").asText()))
+                            "%s %s"
+                                    .formatted(
+                                            schedule.path("at").asText(),
+                                            schedule.path("zone").asText()))
                     .put("newest", formatTime(schedule.at("/saved/began")))
                     .put("next", formatTime(schedule.path("next")))
                     .put("last attempt", describeLastAttempt(schedule));

@@ -25,8 +25,7 @@ import picocli.CommandLine.Spec;
         })
 final class VmChangeCommand extends VmSubcommand {
 
-    @Spec
-    private CommandSpec spec;
+    @Spec private CommandSpec spec;
 
     @Parameters(
             arity = "0..1",
@@ -110,7 +109,8 @@ final class VmChangeCommand extends VmSubcommand {
                 throw new ParameterException(
                         spec.commandLine(), "--from-libvirt takes a VM name and no other changes.");
             }
-            return run(session -> AdoptionCommands.postAndPrintResult(session, name.get(), "/from-libvirt"));
+            return run(session ->
+                    AdoptionCommands.postAndPrintResult(session, name.get(), "/from-libvirt"));
         }
         if (name.isPresent() && file.isEmpty() && fields.isEmpty() && SpecEditor.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get()));
@@ -148,7 +148,8 @@ final class VmChangeCommand extends VmSubcommand {
         }
         if (!newDiskSizes.isEmpty()) {
             var sizes = fields.putArray("disks");
-            newDiskSizes.forEach((disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));
+            newDiskSizes.forEach(
+                    (disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));
         }
         return fields;
     }

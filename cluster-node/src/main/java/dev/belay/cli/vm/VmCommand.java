@@ -2,8 +2,8 @@ package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiClient.Content;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
@@ -174,16 +174,20 @@ public final class VmCommand extends ApiCommand {
                             : List.of(response.body());
             vms.forEach(vm -> VmOutput.printWarnings(session, vm));
             if (!response.body().isArray()) {
-                VmOutput.printStatus(session, awaitCreated(response.body(), waitOptions, noStart, session, response));
+                VmOutput.printStatus(
+                        session,
+                        awaitCreated(response.body(), waitOptions, noStart, session, response));
                 return;
             }
             var results = ApiClient.MAPPER.createArrayNode();
             for (var vm : vms) {
-                var vmResponse = new Response(response.status(), vm.toString(), vm, response.isCurrent());
+                var vmResponse =
+                        new Response(response.status(), vm.toString(), vm, response.isCurrent());
                 results.add(awaitCreated(vm, waitOptions, noStart, session, vmResponse).body());
             }
             session.print(
-                    new Response(response.status(), results.toString(), results, response.isCurrent()),
+                    new Response(
+                            response.status(), results.toString(), results, response.isCurrent()),
                     () -> results.forEach(vm -> session.println(VmOutput.statusLine(vm))));
         });
     }
@@ -193,7 +197,11 @@ public final class VmCommand extends ApiCommand {
      * exist and be stopped.
      */
     private static Response awaitCreated(
-            JsonNode vm, WaitOptions waitOptions, boolean noStart, Session session, Response response)
+            JsonNode vm,
+            WaitOptions waitOptions,
+            boolean noStart,
+            Session session,
+            Response response)
             throws InterruptedException {
         boolean expectsStopped = noStart || vm.path("desired").asText().equals("STOPPED");
         return waitOptions.awaitState(
@@ -217,12 +225,13 @@ public final class VmCommand extends ApiCommand {
             var response = session.client().get(ApiPaths.vm(name));
             session.print(
                     response,
-                    () -> TextTable.printFields(session.out(), VmOutput.forDisplay(response.body())));
+                    () ->
+                            TextTable.printFields(
+                                    session.out(), VmOutput.forDisplay(response.body())));
         });
     }
 
-    @Command(
-            description = "Show a VM's CPU, memory, disk and network load.")
+    @Command(description = "Show a VM's CPU, memory, disk and network load.")
     int load(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Mixin LoadTable table) {
@@ -244,11 +253,16 @@ public final class VmCommand extends ApiCommand {
                         session,
                         name ->
                                 session.client()
-                                        .sendWithoutBody("POST", ApiPaths.vm(name) + "/start" + query),
+                                        .sendWithoutBody(
+                                                "POST", ApiPaths.vm(name) + "/start" + query),
                         (name, response) ->
                                 VmOutput.printStatus(
                                         session,
-                                        waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response))));
+                                        waitOptions.awaitState(
+                                                VmStatus.RUNNING_STATES,
+                                                session,
+                                                name,
+                                                response))));
     }
 
     @Command(
@@ -266,10 +280,12 @@ public final class VmCommand extends ApiCommand {
                         session,
                         name ->
                                 session.client()
-                                        .sendWithoutBody("POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
+                                        .sendWithoutBody(
+                                                "POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
                         (name, response) -> {
                             VmOutput.printWarnings(session, response.body());
-                            VmOutput.printStatus(session, waitOptions.awaitStopped(session, name, response));
+                            VmOutput.printStatus(
+                                    session, waitOptions.awaitStopped(session, name, response));
                         }));
     }
 
@@ -281,8 +297,12 @@ public final class VmCommand extends ApiCommand {
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var response =
-                    session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/reboot?kill=" + kill);
-            VmOutput.printStatus(session, waitOptions.awaitStateAfterShutdown(VmStatus.RUNNING_STATES, session, name, response));
+                    session.client()
+                            .sendWithoutBody("POST", ApiPaths.vm(name) + "/reboot?kill=" + kill);
+            VmOutput.printStatus(
+                    session,
+                    waitOptions.awaitStateAfterShutdown(
+                            VmStatus.RUNNING_STATES, session, name, response));
         });
     }
 
@@ -305,7 +325,8 @@ public final class VmCommand extends ApiCommand {
             var path =
                     ApiPaths.vm(name) + "/protect?level=" + level.name().toLowerCase(Locale.ROOT);
             var response = session.client().sendWithoutBody("POST", path);
-            VmOutput.printStatus(session, waitOptions.awaitState(level.targetStates, session, name, response));
+            VmOutput.printStatus(
+                    session, waitOptions.awaitState(level.targetStates, session, name, response));
         });
     }
 
@@ -317,10 +338,14 @@ public final class VmCommand extends ApiCommand {
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var oldPrimary = session.client().find(ApiPaths.vm(name)).map(VmCommand::primaryServer);
-            var response = session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
+            var response =
+                    session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
             // The queried node may lag behind, so also wait for the primary to change.
-            Predicate<Response> hasSwitched = status -> !oldPrimary.equals(Optional.of(primaryServer(status)));
-            VmOutput.printStatus(session, waitOptions.awaitState(MIGRATED_STATES, hasSwitched, session, name, response));
+            Predicate<Response> hasSwitched =
+                    status -> !oldPrimary.equals(Optional.of(primaryServer(status)));
+            VmOutput.printStatus(
+                    session,
+                    waitOptions.awaitState(MIGRATED_STATES, hasSwitched, session, name, response));
         });
     }
 
@@ -341,8 +366,12 @@ public final class VmCommand extends ApiCommand {
                                     "POST",
                                     ApiPaths.vm(name) + "/move?to=" + ApiPaths.encode(server));
             Predicate<Response> isFinished =
-                    status -> status.body().path("movingTo").isNull() || primaryServer(status).equals(server);
-            var response = waitOptions.awaitState(MIGRATED_STATES, isFinished, session, name, initialResponse);
+                    status ->
+                            status.body().path("movingTo").isNull()
+                                    || primaryServer(status).equals(server);
+            var response =
+                    waitOptions.awaitState(
+                            MIGRATED_STATES, isFinished, session, name, initialResponse);
             if (waitOptions.wait && !primaryServer(response).equals(server)) {
                 throw new CliException(
                         "%s was not migrated. %s"
@@ -383,7 +412,9 @@ public final class VmCommand extends ApiCommand {
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Parameters(paramLabel = "<drive>", description = DRIVE_HELP) String drive) {
         return connection.run(session ->
-                VmOutput.printStatus(session, session.client().sendWithoutBody("DELETE", drivePath(name, drive))));
+                VmOutput.printStatus(
+                        session,
+                        session.client().sendWithoutBody("DELETE", drivePath(name, drive))));
     }
 
     private static String drivePath(String name, String drive) {
@@ -408,8 +439,11 @@ public final class VmCommand extends ApiCommand {
             @Mixin DeleteBackupOptions backupOptions) {
         return connection.run(session -> {
             var snapshots = backupOptions.snapshotsToRemove(session, name);
-            var mirroredVm = session.client().find(ApiPaths.vm(name)).filter(VmCommand::hasMirroredDisk);
-            var response = session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=" + force);
+            var mirroredVm =
+                    session.client().find(ApiPaths.vm(name)).filter(VmCommand::hasMirroredDisk);
+            var response =
+                    session.client()
+                            .sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=" + force);
             VmOutput.printWarnings(session, response.body());
             if (isDeleted(response)) {
                 session.printLine(response, () -> name + ": deleted.");
@@ -459,8 +493,7 @@ public final class VmCommand extends ApiCommand {
                         session.client().getText(ApiPaths.vm(name) + "/console?lines=" + lines)));
     }
 
-    @Command(
-            description = "Show a timeline of each of a VM's failovers.")
+    @Command(description = "Show a timeline of each of a VM's failovers.")
     int failovers(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
         return connection.run(session -> {
             var response = session.client().get(ApiPaths.vm(name) + "/failovers");

@@ -51,7 +51,12 @@ final class VmDisksCommand extends VmSubcommand {
     public Integer call() {
         return run(session -> {
             var response = session.client().get("/disks");
-            var files = response.body().path("disks").valueStream().filter(this::matchesFilters).toList();
+            var files =
+                    response.body()
+                            .path("disks")
+                            .valueStream()
+                            .filter(this::matchesFilters)
+                            .toList();
             if (remove) {
                 remove(
                         session,

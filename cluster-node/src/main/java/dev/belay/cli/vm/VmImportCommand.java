@@ -83,8 +83,8 @@ final class VmImportCommand extends VmSubcommand {
             var vmName = vm.at("/file/name").asText();
             // With --print, stdout must contain only the VM specification.
             vm.path("summary")
-                    .forEach(
-                            line -> (printOnly ? session.err() : session.out()).println(line.asText()));
+                    .forEach(line ->
+                            (printOnly ? session.err() : session.out()).println(line.asText()));
             session.out().flush();
             vm.path("warnings").forEach(line -> session.report("WARNING: " + line.asText()));
             if (printOnly) {
@@ -101,7 +101,10 @@ final class VmImportCommand extends VmSubcommand {
     private JsonNode runImport(Session session) throws IOException, InterruptedException {
         try (var lines =
                 session.client()
-                        .openStream("POST", "/imports", Optional.of(ApiClient.Content.json(requestBody())))) {
+                        .openStream(
+                                "POST",
+                                "/imports",
+                                Optional.of(ApiClient.Content.json(requestBody())))) {
             var completion =
                     session.followProgress(
                                     lines,
@@ -124,7 +127,9 @@ final class VmImportCommand extends VmSubcommand {
         var diskArray = body.putArray("disks");
         for (var disk : disks) {
             int pathStart = disk.startsWith("/") ? 0 : disk.indexOf('=') + 1;
-            diskArray.add(disk.substring(0, pathStart) + absolutePath(Path.of(disk.substring(pathStart))));
+            diskArray.add(
+                    disk.substring(0, pathStart)
+                            + absolutePath(Path.of(disk.substring(pathStart))));
         }
         return body;
     }

@@ -73,8 +73,10 @@ final class VmOutput {
 
     static String statusLine(JsonNode vm) {
         var status = VmStatus.of(vm);
-        var syncNote = status.state().equals("Raising") ? " The sync continues in the background." : "";
-        return "%s: %s. %s%s".formatted(status.name(), status.state(), status.explanation(), syncNote);
+        var syncNote =
+                status.state().equals("Raising") ? " The sync continues in the background." : "";
+        return "%s: %s. %s%s"
+                .formatted(status.name(), status.state(), status.explanation(), syncNote);
     }
 
     /** Prints a line for each VM that has a problem or whose state may be stale. */

@@ -18,7 +18,8 @@ record VmProgress(Session session, String name, WaitLimit limit) {
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
 
     /** Blocks until the VM is in one of the states and the additional condition holds. */
-    Response awaitState(Set<String> targetStates, Predicate<Response> condition) throws InterruptedException {
+    Response awaitState(Set<String> targetStates, Predicate<Response> condition)
+            throws InterruptedException {
         var startNanos = TimeMark.now();
         var lastExplanation = "";
         var lastReportedAt = Duration.ZERO;
@@ -35,7 +36,8 @@ record VmProgress(Session session, String name, WaitLimit limit) {
             boolean isCopying = response.body().hasNonNull("transfer");
             // While data is being copied, the numbers in the explanation change with every poll. Do
             // not report that as a change.
-            var normalizedExplanation = isCopying ? explanation.replaceAll("[0-9.]+", "") : explanation;
+            var normalizedExplanation =
+                    isCopying ? explanation.replaceAll("[0-9.]+", "") : explanation;
             boolean hasChanged = !normalizedExplanation.equals(lastExplanation);
             if (hasChanged || elapsed.minus(lastReportedAt).compareTo(REPORT_INTERVAL) >= 0) {
                 lastExplanation = normalizedExplanation;
@@ -47,7 +49,12 @@ record VmProgress(Session session, String name, WaitLimit limit) {
                 long seconds = limit.seconds();
                 throw new CliException(
                         "VM '%s' did not reach state %s within %d s. Its state is %s: %s"
-                                .formatted(name, mainTargetState(targetStates), seconds, state, explanation),
+                                .formatted(
+                                        name,
+                                        mainTargetState(targetStates),
+                                        seconds,
+                                        state,
+                                        explanation),
                         "The request remains in effect. To check progress: belay vm show " + name);
             }
             Thread.sleep(POLL_INTERVAL);

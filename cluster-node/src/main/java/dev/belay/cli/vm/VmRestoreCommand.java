@@ -4,8 +4,8 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
-import dev.belay.cli.backup.BackupVerifier;
 import dev.belay.cli.backup.BackupPin;
+import dev.belay.cli.backup.BackupVerifier;
 import dev.belay.cli.backup.ImageReadCheck;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
@@ -86,7 +86,9 @@ final class VmRestoreCommand extends VmSubcommand {
         }
         // Check the name first, because verification may take a long time.
         var name =
-                newName.or(() -> editedSpecFile.map(specFile -> readSpec(specFile).path("name").asText()))
+                newName.or(() ->
+                                editedSpecFile.map(
+                                        specFile -> readSpec(specFile).path("name").asText()))
                         .orElseGet(backup::vmName);
         var existingVm =
                 name.isBlank()
@@ -120,7 +122,8 @@ final class VmRestoreCommand extends VmSubcommand {
             if (backup.manifest().isEmpty()) {
                 ImageReadCheck.verify(backup, session.err());
             }
-            response = new VmReplacement(session, name).replaceWith(() -> create(session, path, spec));
+            response =
+                    new VmReplacement(session, name).replaceWith(() -> create(session, path, spec));
         } else {
             response = create(session, path, spec);
         }
@@ -133,21 +136,26 @@ final class VmRestoreCommand extends VmSubcommand {
                                     .formatted(name));
         }
         VmOutput.printStatus(
-                session, noStart ? response : waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response));
+                session,
+                noStart
+                        ? response
+                        : waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response));
     }
 
     /**
      * Prevents replacing a VM with the backup of an unrelated VM. That mistake is easy to make when
      * clusters share their backup storage.
      */
-    private static void rejectIfFromOtherCluster(Session session, BackupDirectory backup, String name)
-            throws InterruptedException {
+    private static void rejectIfFromOtherCluster(
+            Session session, BackupDirectory backup, String name) throws InterruptedException {
         var clusterId =
                 session.client()
                         .find("/cluster/version")
                         .map(response -> response.body().path("clusterId").textValue());
         var backupClusterId = backup.origin().map(BackupManifest.Origin::clusterId);
-        if (clusterId.isPresent() && backupClusterId.isPresent() && !clusterId.equals(backupClusterId)) {
+        if (clusterId.isPresent()
+                && backupClusterId.isPresent()
+                && !clusterId.equals(backupClusterId)) {
             throw new CliException(
                     "This backup is from another cluster (%s), so it may belong to a different VM. This cluster is %s. Nothing was changed."
                             .formatted(backupClusterId.get(), clusterId.get()),
@@ -202,7 +210,8 @@ final class VmRestoreCommand extends VmSubcommand {
 
     private CliException withRestoreHint(CliException refusal, ObjectNode spec) {
         var originalSpecFile = directory.resolve(BackupDirectory.SPEC_FILE);
-        var editHint = "copy %s, edit the copy, and restore with -f <copy>.".formatted(originalSpecFile);
+        var editHint =
+                "copy %s, edit the copy, and restore with -f <copy>.".formatted(originalSpecFile);
         for (int i = 0; i < spec.path("disks").size(); i++) {
             var disk = spec.path("disks").path(i);
             if (refusal.invalidFields().contains("disks[%d].image".formatted(i))
@@ -215,7 +224,8 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .formatted(image, editHint));
             }
         }
-        if (keepMacs && refusal.invalidFields().stream().anyMatch(field -> field.endsWith(".mac"))) {
+        if (keepMacs
+                && refusal.invalidFields().stream().anyMatch(field -> field.endsWith(".mac"))) {
             return new CliException(
                     String.valueOf(refusal.getMessage()),
                     "Omit --keep-macs, or delete the VM that has the address.");
@@ -229,7 +239,8 @@ final class VmRestoreCommand extends VmSubcommand {
                         .formatted(editedSpecFile.orElse(originalSpecFile), refusal.getMessage()),
                 refusal.code().equals("no-server-fits")
                         ? "Add the missing resources to a server. Or " + editHint
-                        : "If the backup is from a newer version, update Belay. Otherwise " + editHint);
+                        : "If the backup is from a newer version, update Belay. Otherwise "
+                                + editHint);
     }
 
     private static CliException nameTakenError(String name) {
@@ -257,13 +268,17 @@ final class VmRestoreCommand extends VmSubcommand {
         // Update the image paths, because the backup may have been moved or mounted elsewhere.
         var spec =
                 backup.withImages(
-                        editedSpecFile.map(VmRestoreCommand::readSpec).or(backup::specification).orElseThrow(),
+                        editedSpecFile
+                                .map(VmRestoreCommand::readSpec)
+                                .or(backup::specification)
+                                .orElseThrow(),
                         backup.path());
         var unusedImages = backup.imagesNotIn(spec);
         if (!unusedImages.isEmpty()) {
             throw new CliException(
                     "No mirrored disk in %s uses %s, so that data would not be restored. Nothing was changed."
-                            .formatted(editedSpecFile.orElseThrow(), String.join(", ", unusedImages)),
+                            .formatted(
+                                    editedSpecFile.orElseThrow(), String.join(", ", unusedImages)),
                     "Edit a copy of the backup's vm.json, and keep the image of each mirrored disk.");
         }
 

@@ -9,9 +9,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** Implements {@code belay vm screenshot}, which saves a VM's screen as a PNG file. */
-@Command(
-        name = "screenshot",
-        description = "Save a screenshot of a VM.")
+@Command(name = "screenshot", description = "Save a screenshot of a VM.")
 final class VmScreenshotCommand extends VmSubcommand {
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")

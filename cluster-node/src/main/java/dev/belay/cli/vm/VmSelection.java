@@ -33,7 +33,8 @@ final class VmSelection {
      * Sends the request for every VM before handling any response. A failed request does not affect
      * the other VMs; the last failure is thrown at the end.
      */
-    void forEach(Session session, Request request, ResponseHandler handler) throws InterruptedException {
+    void forEach(Session session, Request request, ResponseHandler handler)
+            throws InterruptedException {
         Map<String, Response> responses = new LinkedHashMap<>();
         CliException lastFailure = null;
         var selectedVms = selectedVms(session);

@@ -10,8 +10,7 @@ import picocli.CommandLine.ParentCommand;
  * methods.
  */
 abstract class VmSubcommand implements Callable<Integer> {
-    @ParentCommand
-    private VmCommand parent;
+    @ParentCommand private VmCommand parent;
 
     /** See {@link ConnectionOptions#consumeName}. */
     final Optional<String> consumeName() {

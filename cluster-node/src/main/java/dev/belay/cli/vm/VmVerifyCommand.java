@@ -3,8 +3,8 @@ package dev.belay.cli.vm;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
-import dev.belay.cli.common.Session;
 import dev.belay.cli.common.ConnectionOptions;
+import dev.belay.cli.common.Session;
 import java.io.IOException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -50,7 +50,9 @@ final class VmVerifyCommand extends VmSubcommand {
         var result = ApiClient.MAPPER.readTree(completion.toJson());
         var differingBytesByDisk = result.path("differingBytes");
         boolean repaired = result.path("repaired").asBoolean();
-        hasUnrepairedDifferences = !repaired && differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
+        hasUnrepairedDifferences =
+                !repaired
+                        && differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
         if (session.json()) {
             session.println(completion.toJson());
             return;

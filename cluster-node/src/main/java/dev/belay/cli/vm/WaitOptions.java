@@ -37,13 +37,18 @@ final class WaitOptions {
      * Waits until the VM is stopped. The default timeout allows for a guest that fails to shut down
      * and has to be killed.
      */
-    Response awaitStopped(Session session, String name, Response initialResponse) throws InterruptedException {
+    Response awaitStopped(Session session, String name, Response initialResponse)
+            throws InterruptedException {
         return awaitStateAfterShutdown(STOPPED_STATES, session, name, initialResponse);
     }
 
-    Response awaitStateAfterShutdown(Set<String> states, Session session, String name, Response initialResponse)
+    Response awaitStateAfterShutdown(
+            Set<String> states, Session session, String name, Response initialResponse)
             throws InterruptedException {
-        defaultSeconds = Math.max(DEFAULT_TIMEOUT_SECONDS, initialResponse.body().path("shutdownSeconds").asInt() + 30);
+        defaultSeconds =
+                Math.max(
+                        DEFAULT_TIMEOUT_SECONDS,
+                        initialResponse.body().path("shutdownSeconds").asInt() + 30);
         return awaitState(states, session, name, initialResponse);
     }
 
@@ -53,7 +58,11 @@ final class WaitOptions {
     }
 
     Response awaitState(
-            Set<String> states, Predicate<Response> condition, Session session, String name, Response initialResponse)
+            Set<String> states,
+            Predicate<Response> condition,
+            Session session,
+            String name,
+            Response initialResponse)
             throws InterruptedException {
         return wait
                 ? new VmProgress(session, name, new WaitLimit(timeoutSeconds, defaultSeconds))

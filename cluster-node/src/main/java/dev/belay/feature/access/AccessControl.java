@@ -1,12 +1,12 @@
 package dev.belay.feature.access;
 
-import dev.belay.http.Reauthentication;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.HttpApi;
 import dev.belay.http.Problem;
+import dev.belay.http.Reauthentication;
 import dev.belay.http.RequestRateLimiter;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.http.RouteTable.Operation;
 import dev.belay.input.FieldReader;
@@ -55,7 +55,8 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                             .map(problem -> completeWithProblem(request, problem))
                             .orElseGet(() -> handler.apply(request));
         }
-        return authenticator.authenticate(request)
+        return authenticator
+                .authenticate(request)
                 .map(caller -> authorize(request, caller, operation, handler))
                 .orElseGet(() ->
                         completeWithProblem(
@@ -70,11 +71,14 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
             Optional<Operation> operation,
             Function<HttpRequest, Route> handler) {
         return crossSiteRefusal(request)
-                .or(() -> operation.flatMap(requestedOperation -> permissionRefusal(request, caller, requestedOperation)))
+                .or(() ->
+                        operation.flatMap(requestedOperation ->
+                                permissionRefusal(request, caller, requestedOperation)))
                 .map(problem -> completeWithProblem(request, problem))
                 .orElseGet(() ->
                         operation.isPresent() || caller.isRoot()
-                                ? withRateLimit(request, () -> handler.apply(attachCaller(caller, request)))
+                                ? withRateLimit(
+                                        request, () -> handler.apply(attachCaller(caller, request)))
                                 : handler.apply(request));
     }
 
@@ -84,7 +88,9 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                     "{} from {}{}: {} {}",
                     caller.name(),
                     caller.address().isEmpty() ? "localhost" : caller.address(),
-                    caller.authMethod().isEmpty() ? "" : " via " + FieldReader.toDisplayText(caller.authMethod()),
+                    caller.authMethod().isEmpty()
+                            ? ""
+                            : " via " + FieldReader.toDisplayText(caller.authMethod()),
                     request.method().value(),
                     FieldReader.toDisplayText(request.getUri().getPathString()));
         }
@@ -93,14 +99,16 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
         return Reauthentication.attachCheck(
                 caller.attachTo(request),
                 () ->
-                        authenticator.authenticate(request)
+                        authenticator
+                                .authenticate(request)
                                 .filter(currentCaller -> currentCaller.name().equals(caller.name()))
                                 .isPresent());
     }
 
     /** Returns whether the request is authenticated and passes the cross-site check. */
     private boolean isTrusted(HttpRequest request) {
-        return authenticator.authenticate(request).isPresent() && crossSiteRefusal(request).isEmpty();
+        return authenticator.authenticate(request).isPresent()
+                && crossSiteRefusal(request).isEmpty();
     }
 
     /** Returns why the caller may not perform the operation, or empty if it is permitted. */
@@ -118,7 +126,10 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
             return Optional.of(
                     Caller.forbidden(
                             "This operation requires the role %s, but %s has the role %s"
-                                    .formatted(requiredRole.label(), caller.name(), permissions.describe())));
+                                    .formatted(
+                                            requiredRole.label(),
+                                            caller.name(),
+                                            permissions.describe())));
         }
         if (operation.isVmScoped()) {
             return Optional.of(RouteTable.nameParameter(request))
@@ -140,7 +151,10 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
     private Route withRateLimit(HttpRequest request, Supplier<Route> routes) {
         return !request.method().equals(HttpMethods.GET) || rateLimiter.tryAcquire()
                 ? routes.get()
-                : completeWithProblem(request, rateLimiter.tooManyRequests(), RawHeader.create("Retry-After", "1"));
+                : completeWithProblem(
+                        request,
+                        rateLimiter.tooManyRequests(),
+                        RawHeader.create("Retry-After", "1"));
     }
 
     private Route completeWithProblem(HttpRequest request, Problem problem, HttpHeader... headers) {
@@ -149,6 +163,8 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
 
     /** Returns an error if another site's page may have sent the request, or else empty. */
     private Optional<Problem> crossSiteRefusal(HttpRequest request) {
-        return authenticator.hasValidAuthorizationHeader(request) ? Optional.empty() : crossSiteCheck.refusal(request);
+        return authenticator.hasValidAuthorizationHeader(request)
+                ? Optional.empty()
+                : crossSiteCheck.refusal(request);
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessStateMachine;
 import dev.belay.decision.access.Accounts;
@@ -8,19 +7,20 @@ import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.EnumChoice;
 import dev.belay.input.FieldReader;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -41,8 +41,9 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
 
     /**
      * A user as the API shows it.
+     *
      * @param invitedUntil the deadline for choosing a password, or empty if the user already has a
-     * password
+     *     password
      */
     public record UserView(
             String name,
@@ -65,12 +66,17 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
 
     /**
      * An active login session.
+     *
      * @param from the machine or browser that logged in
      */
     public record LoginView(String from, @WireName("end") Instant expiresAt) {}
 
     public record TokenView(
-            String name, Role role, List<String> vms, @WireName("end") Instant expiresAt, boolean expired) {
+            String name,
+            Role role,
+            List<String> vms,
+            @WireName("end") Instant expiresAt,
+            boolean expired) {
         private static TokenView of(Accounts.Token token) {
             return new TokenView(
                     token.credential().name(),
@@ -83,18 +89,30 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
 
     /**
      * The details that a new user needs to log in for the first time.
+     *
      * @param code the single-use code for choosing a password. If the node has a self-signed
-     * certificate, a dot and the certificate's fingerprint are appended.
+     *     certificate, a dot and the certificate's fingerprint are appended.
      * @param api the URL of the API at which to redeem the code
      */
     public record InvitationView(
-            String name, Role role, List<String> vms, @WireName("word") String code, String api, @WireName("end") Instant expiresAt) {}
+            String name,
+            Role role,
+            List<String> vms,
+            @WireName("word") String code,
+            String api,
+            @WireName("end") Instant expiresAt) {}
 
     /**
      * A newly issued token.
+     *
      * @param token the secret value, which is never shown again
      */
-    public record NewToken(String name, Role role, List<String> vms, String token, @WireName("end") Instant expiresAt) {}
+    public record NewToken(
+            String name,
+            Role role,
+            List<String> vms,
+            String token,
+            @WireName("end") Instant expiresAt) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -128,7 +146,9 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                         "name, role and vms",
                         fields ->
                                 new AccessInput.AddUser(
-                                        parseName(fields), parsePermissions(fields), Secrets.hashInvitation(invitationCode)));
+                                        parseName(fields),
+                                        parsePermissions(fields),
+                                        Secrets.hashInvitation(invitationCode)));
         submit(Caller.of(request), "add user " + command.name(), "/api/v1/users", command);
         return Responses.json(
                 201,
@@ -149,7 +169,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                         Caller.of(request),
                         "reset the password of " + FieldReader.toDisplayText(name),
                         "/api/v1/users",
-                        new AccessInput.ResetPassword(name, Secrets.hashInvitation(invitationCode)));
+                        new AccessInput.ResetPassword(
+                                name, Secrets.hashInvitation(invitationCode)));
         var permissions = accounts.user(name).orElseThrow().permissions();
         return Responses.json(
                 200,
@@ -177,7 +198,10 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                                 fields.number(
                                                         "forSeconds",
                                                         60,
-                                                        (int) AccessStateMachine.MAX_TOKEN_LIFETIME.toSeconds(),
+                                                        (int)
+                                                                AccessStateMachine
+                                                                        .MAX_TOKEN_LIFETIME
+                                                                        .toSeconds(),
                                                         Optional.empty())),
                                         Secrets.secretHash(token)));
         submit(Caller.of(request), "create token " + command.name(), "/api/v1/tokens", command);
@@ -214,7 +238,10 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     private static String parseName(FieldReader fields) {
         var name =
                 fields.text(
-                        "name", MAX_NAME_LENGTH, NAME_FORMAT, text -> AccessStateMachine.NAME_PATTERN.matcher(text).matches());
+                        "name",
+                        MAX_NAME_LENGTH,
+                        NAME_FORMAT,
+                        text -> AccessStateMachine.NAME_PATTERN.matcher(text).matches());
         return fields.required("name", name, NAME_FORMAT);
     }
 
@@ -231,7 +258,9 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                 fields.addError(
                                         element.field(),
                                         "expected %s, but got '%s'"
-                                                .formatted(VM_PATTERN_FORMAT, FieldReader.toDisplayText(glob)));
+                                                .formatted(
+                                                        VM_PATTERN_FORMAT,
+                                                        FieldReader.toDisplayText(glob)));
                                 return Optional.<String>empty();
                             }
                             return Optional.of(glob);
@@ -265,7 +294,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                 .orElse("");
     }
 
-    private Accounts submit(Caller caller, String description, String statusPath, AccessInput command) {
+    private Accounts submit(
+            Caller caller, String description, String statusPath, AccessInput command) {
         if (caller.equals(Caller.ANONYMOUS.withAddress(caller.address()))) {
             throw new ProblemException(
                     Caller.forbidden(

@@ -1,18 +1,18 @@
 package dev.belay.feature.access;
 
-import dev.belay.http.Handlers;
-import java.time.Duration;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
+import dev.belay.http.Handlers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
@@ -44,11 +44,13 @@ public final class AccountCache implements AccountStore {
 
     /**
      * Creates the cache.
+     *
      * @param startAccountsEntity starts the actor that processes account changes. It is called
-     * once, when all nodes run a version that supports accounts.
+     *     once, when all nodes run a version that supports accounts.
      * @param hasAccountsListener is called on every refresh, with true if any accounts exist
      */
-    public AccountCache(NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> hasAccountsListener) {
+    public AccountCache(
+            NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> hasAccountsListener) {
         this.node = node;
         this.startAccountsEntity = startAccountsEntity;
 

@@ -33,7 +33,9 @@ final class AllowedHosts {
                                         Stream.of(node.name().value(), node.address(), node.api())))
                 .map(AllowedHosts::hostOf)
                 .forEach(names::add);
-        readLines(fileSystemRoot.resolve("proc/sys/kernel/hostname")).map(AllowedHosts::hostOf).forEach(names::add);
+        readLines(fileSystemRoot.resolve("proc/sys/kernel/hostname"))
+                .map(AllowedHosts::hostOf)
+                .forEach(names::add);
         names.removeIf(name -> name.isEmpty() || name.equals(LOCALHOST) || name.startsWith("127."));
         addAliases(fileSystemRoot.resolve("etc/hosts"));
         addQualifiedNames(fileSystemRoot.resolve("etc/resolv.conf"));
@@ -41,6 +43,7 @@ final class AllowedHosts {
 
     /**
      * Returns whether a request to the given host is meant for a node.
+     *
      * @param host a name or an address, with or without a port
      */
     boolean isAllowed(String host) {

@@ -3,9 +3,9 @@ package dev.belay.feature.access;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.http.Caller;
+import dev.belay.http.Problem;
 import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.SocketPeer;
-import dev.belay.http.Problem;
 import java.net.InetAddress;
 import java.time.Clock;
 import java.util.List;
@@ -31,7 +31,8 @@ final class Authenticator {
      * Headers that mark a proxied request. Such a request never counts as root, so a proxy can
      * safely run as root.
      */
-    private static final List<String> PROXY_HEADERS = List.of("Forwarded", "X-Forwarded-For", "Via");
+    private static final List<String> PROXY_HEADERS =
+            List.of("Forwarded", "X-Forwarded-For", "Via");
 
     private final SharedTokenAuth sharedToken;
     private final Supplier<Accounts> accounts;
@@ -84,7 +85,9 @@ final class Authenticator {
 
     private Optional<Caller> authenticateToken(Accounts currentAccounts, String token) {
         return currentAccounts.requiresAuthentication()
-                ? currentAccounts.authenticate(Secrets.secretHash(token), clock.instant()).map(Caller::of)
+                ? currentAccounts
+                        .authenticate(Secrets.secretHash(token), clock.instant())
+                        .map(Caller::of)
                 : Optional.empty();
     }
 
@@ -94,7 +97,8 @@ final class Authenticator {
         }
         boolean isLocal = remoteAddress(request).filter(InetAddress::isLoopbackAddress).isPresent();
         return !currentAccounts.requiresAuthentication() && (isLocal || sharedToken.isDisabled())
-                ? Optional.of(accountsLoaded.getAsBoolean() ? Caller.ANONYMOUS : Caller.ANONYMOUS_VIEWER)
+                ? Optional.of(
+                        accountsLoaded.getAsBoolean() ? Caller.ANONYMOUS : Caller.ANONYMOUS_VIEWER)
                 : Optional.empty();
     }
 
@@ -118,10 +122,12 @@ final class Authenticator {
     /** Returns the error for an unauthenticated request. */
     Problem refusal(HttpRequest request) {
         boolean hasCredentials =
-                authorization(request).isPresent() || SessionResource.sessionCookie(request).isPresent();
+                authorization(request).isPresent()
+                        || SessionResource.sessionCookie(request).isPresent();
         return hasCredentials && !accountsLoaded.getAsBoolean() && tokenSession(request).isEmpty()
                 ? accountsNotLoaded()
-                : SharedTokenAuth.unauthorized(hasCredentials, accounts.get().requiresAuthentication());
+                : SharedTokenAuth.unauthorized(
+                        hasCredentials, accounts.get().requiresAuthentication());
     }
 
     /** Returns the error that asks the caller to retry after this node has loaded the accounts. */

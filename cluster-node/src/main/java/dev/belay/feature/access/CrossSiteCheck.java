@@ -39,6 +39,7 @@ final class CrossSiteCheck {
 
     /**
      * Creates the check.
+     *
      * @param nodes the cluster's nodes, whose names and addresses are all accepted as the host
      */
     CrossSiteCheck(Endpoint endpoint, Collection<NodeInfo> nodes, Path fileSystemRoot) {

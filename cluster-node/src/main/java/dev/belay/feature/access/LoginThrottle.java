@@ -46,9 +46,7 @@ final class LoginThrottle {
      */
     private record Key(Optional<String> name, String address) {
         static List<Key> forAttempt(String name, String address) {
-            return List.of(
-                    new Key(Optional.of(name), address),
-                    new Key(Optional.empty(), address));
+            return List.of(new Key(Optional.of(name), address), new Key(Optional.empty(), address));
         }
 
         int maxFailures() {
@@ -66,6 +64,7 @@ final class LoginThrottle {
     /**
      * Counts an attempt as failed until {@link #onSuccess} is called, so that concurrent attempts
      * are also limited.
+     *
      * @return how long the client must wait, or empty if this attempt may proceed
      */
     synchronized Optional<Duration> beginAttempt(String name, String address) {
@@ -78,7 +77,8 @@ final class LoginThrottle {
                 return Optional.of(THROTTLE_DELAY.minus(elapsed));
             }
         }
-        keys.forEach(key -> counts.put(key, new FailureCount(currentCount(key, now).failures() + 1, now)));
+        keys.forEach(key ->
+                counts.put(key, new FailureCount(currentCount(key, now).failures() + 1, now)));
         while (counts.size() > MAX_ENTRIES) {
             counts.remove(counts.keySet().iterator().next());
         }
@@ -100,7 +100,10 @@ final class LoginThrottle {
             counts.computeIfPresent(
                     key,
                     (_, count) ->
-                            count.failures() > 1 ? new FailureCount(count.failures() - 1, count.lastAttemptNanos()) : null);
+                            count.failures() > 1
+                                    ? new FailureCount(
+                                            count.failures() - 1, count.lastAttemptNanos())
+                                    : null);
         }
     }
 
@@ -111,14 +114,17 @@ final class LoginThrottle {
 
     /**
      * Logs a warning if this failure starts the throttling.
+     *
      * @param userExists whether the user exists. Unknown names are not logged, because they may be
-     * passwords typed into the wrong field.
+     *     passwords typed into the wrong field.
      */
     synchronized void onFailure(String name, boolean userExists, String address) {
         long now = nanoClock.getAsLong();
         for (var key : Key.forAttempt(name, address)) {
             if (currentCount(key, now).failures() == key.maxFailures()
-                    && lastWarningNanos.filter(warnedAt -> now - warnedAt < WARNING_INTERVAL_NANOS).isEmpty()) {
+                    && lastWarningNanos
+                            .filter(warnedAt -> now - warnedAt < WARNING_INTERVAL_NANOS)
+                            .isEmpty()) {
                 lastWarningNanos = Optional.of(now);
                 LOG.warn(
                         "{} failed logins for {} from {}: limiting to one attempt every {} s",

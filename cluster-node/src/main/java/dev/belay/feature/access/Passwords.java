@@ -1,8 +1,8 @@
 package dev.belay.feature.access;
 
-import dev.belay.http.Handlers;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.http.ApiLimits;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestRateLimiter;
@@ -71,8 +71,9 @@ final class Passwords {
 
     /**
      * Returns whether the password matches the stored hash.
+     *
      * @param storedHash empty if there is no stored password. The check then takes just as long, so
-     * its timing does not reveal which users have a password.
+     *     its timing does not reveal which users have a password.
      */
     static boolean verify(String password, Optional<SecretHash> storedHash) {
         return submit(() -> {

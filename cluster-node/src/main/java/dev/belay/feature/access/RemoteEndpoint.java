@@ -82,7 +82,8 @@ public final class RemoteEndpoint {
         return new PeriodicTask(
                 "outer-endpoint",
                 "enable remote login",
-                new RemoteEndpoint(system, externalEndpoint, routeFactory, remoteLoginAllowed)::openIfAllowed);
+                new RemoteEndpoint(system, externalEndpoint, routeFactory, remoteLoginAllowed)
+                        ::openIfAllowed);
     }
 
     private void openIfAllowed() throws InterruptedException {

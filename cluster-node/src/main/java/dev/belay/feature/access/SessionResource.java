@@ -1,7 +1,5 @@
 package dev.belay.feature.access;
 
-import dev.belay.model.WireName;
-import dev.belay.model.WireNames;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
@@ -11,20 +9,22 @@ import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.access.TokenSession;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Endpoint;
-import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
+import dev.belay.http.SharedTokenAuth;
 import dev.belay.input.FieldReader;
 import dev.belay.model.FieldError;
+import dev.belay.model.WireName;
+import dev.belay.model.WireNames;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
@@ -66,11 +66,12 @@ public final class SessionResource implements Resource {
 
     /**
      * The current session as the API shows it.
+     *
      * @param expiresAt empty if the session does not expire
      * @param loginUrl the URL for logging in from other machines, or empty if only the configured
-     * endpoint is served
+     *     endpoint is served
      * @param certificate the fingerprint of the self-signed certificate that this node presents at
-     * that URL
+     *     that URL
      */
     public record SessionView(
             boolean open,
@@ -89,13 +90,15 @@ public final class SessionResource implements Resource {
                 caller.permissions().vms(),
                 caller.expiresAt(),
                 endpoint.remoteUrl(),
-                endpoint.remoteAccess().map(remoteAccess -> remoteAccess.certificate().fingerprint().toString()));
+                endpoint.remoteAccess()
+                        .map(remoteAccess -> remoteAccess.certificate().fingerprint().toString()));
     }
 
     /**
      * The body of a login request.
+     *
      * @param invitation the invitation code, which a user sends instead of a name at the first
-     * login
+     *     login
      * @param from the machine or browser that is logging in
      */
     private record LoginAttempt(
@@ -125,10 +128,14 @@ public final class SessionResource implements Resource {
         var authorization = Authenticator.authorization(request);
         if (sharedToken.matches(authorization)) {
             var session = store.tokenSessions().open();
-            return sessionResponse(Caller.SHARED_TOKEN.withExpiry(session.expiresAt()), sharedToken.signSession(session));
+            return sessionResponse(
+                    Caller.SHARED_TOKEN.withExpiry(session.expiresAt()),
+                    sharedToken.signSession(session));
         }
         if (authenticator.hasValidAuthorizationHeader(request)) {
-            return sessionResponse(authenticator.authenticate(request).orElseThrow(), SharedTokenAuth.bearerToken(authorization));
+            return sessionResponse(
+                    authenticator.authenticate(request).orElseThrow(),
+                    SharedTokenAuth.bearerToken(authorization));
         }
         if (!sharedToken.isDisabled() || store.accounts().requiresAuthentication()) {
             throw new ProblemException(authenticator.refusal(request));
@@ -149,8 +156,13 @@ public final class SessionResource implements Resource {
         var accounts =
                 attempt.invitation()
                         .map(invitation ->
-                                redeemInvitation(attempt, invitation, Authenticator.remoteHost(request), sessionToken))
-                        .orElseGet(() -> logIn(attempt, Authenticator.remoteHost(request), sessionToken));
+                                redeemInvitation(
+                                        attempt,
+                                        invitation,
+                                        Authenticator.remoteHost(request),
+                                        sessionToken))
+                        .orElseGet(() ->
+                                logIn(attempt, Authenticator.remoteHost(request), sessionToken));
         var bearer = accounts.authenticate(Secrets.secretHash(sessionToken), Instant.now());
         return sessionResponse(Caller.of(bearer.orElseThrow()), Optional.of(sessionToken));
     }
@@ -175,7 +187,8 @@ public final class SessionResource implements Resource {
                 fields.text("from", MAX_NAME_LENGTH).orElse("browser"));
     }
 
-    private Accounts redeemInvitation(LoginAttempt attempt, String invitation, String address, String sessionToken) {
+    private Accounts redeemInvitation(
+            LoginAttempt attempt, String invitation, String address, String sessionToken) {
         var invitationHash = Secrets.hashInvitation(invitation);
         var user = store.accounts().findInvitedUser(invitationHash, Instant.now());
         if (user.isEmpty()) {
@@ -189,7 +202,10 @@ public final class SessionResource implements Resource {
                 user.get().name(),
                 address,
                 new AccessInput.ChoosePassword(
-                        invitationHash, passwordHash, attempt.from(), Secrets.secretHash(sessionToken)));
+                        invitationHash,
+                        passwordHash,
+                        attempt.from(),
+                        Secrets.secretHash(sessionToken)));
     }
 
     private Accounts logIn(LoginAttempt attempt, String address, String sessionToken) {
@@ -273,7 +289,8 @@ public final class SessionResource implements Resource {
         return storedHash.orElseThrow();
     }
 
-    private boolean verifyOrCancelAttempt(String name, String address, String password, Optional<SecretHash> storedHash) {
+    private boolean verifyOrCancelAttempt(
+            String name, String address, String password, Optional<SecretHash> storedHash) {
         try {
             return Passwords.verify(password, storedHash);
         } catch (ProblemException e) {
@@ -282,8 +299,10 @@ public final class SessionResource implements Resource {
         }
     }
 
-    private static AccessInput loginCommand(String name, SecretHash passwordHash, LoginAttempt attempt, String sessionToken) {
-        return new AccessInput.LogIn(name, passwordHash, attempt.from(), Secrets.secretHash(sessionToken));
+    private static AccessInput loginCommand(
+            String name, SecretHash passwordHash, LoginAttempt attempt, String sessionToken) {
+        return new AccessInput.LogIn(
+                name, passwordHash, attempt.from(), Secrets.secretHash(sessionToken));
     }
 
     private Accounts submit(String name, String address, AccessInput command) {
@@ -294,13 +313,17 @@ public final class SessionResource implements Resource {
                         "/api/v1/session",
                         "Retrying is safe: log in with your user name and password",
                         true),
-                store.request(command, new RequestAudited(Instant.now(), name, address, "", commandName)),
+                store.request(
+                        command, new RequestAudited(Instant.now(), name, address, "", commandName)),
                 AccessResource::toProblem);
     }
 
     private HttpResponse sessionResponse(Caller caller, Optional<String> sessionToken) {
         return Responses.json(200, view(caller))
-                .addHeaders(sessionToken.map(this::setCookieHeader).stream().map(HttpHeader.class::cast).toList());
+                .addHeaders(
+                        sessionToken.map(this::setCookieHeader).stream()
+                                .map(HttpHeader.class::cast)
+                                .toList());
     }
 
     private HttpHeader setCookieHeader(String sessionToken) {
@@ -325,25 +348,32 @@ public final class SessionResource implements Resource {
                 SharedTokenAuth.bearerToken(Authenticator.authorization(request))
                         .or(() -> sessionCookie(request).filter(_ -> sharedTokenSession.isEmpty()))
                         .filter(_ -> store.accounts().requiresAuthentication());
-        sharedTokenSession.filter(store.tokenSessions()::isActive).ifPresent(activeSession -> revoke(caller, activeSession));
+        sharedTokenSession
+                .filter(store.tokenSessions()::isActive)
+                .ifPresent(activeSession -> revoke(caller, activeSession));
         loginToken.ifPresent(token -> logOut(caller, token));
         return Responses.json(200, Map.of("open", false))
                 .addHeader(
                         RawHeader.create(
                                 "Set-Cookie",
-                                SharedTokenAuth.SESSION_COOKIE + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
+                                SharedTokenAuth.SESSION_COOKIE
+                                        + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
     }
 
     private void revoke(Caller caller, TokenSession session) {
         var outcome = "The session has ended on this node, which keeps trying to inform the others";
         replyAwaiter.await(
                 new ReplyAwaiter.RequestInfo("logout", "/api/v1/session", outcome, true),
-                store.tokenSessions().revoke(session, caller.auditEventForType(RevokeSession.class)),
+                store.tokenSessions()
+                        .revoke(session, caller.auditEventForType(RevokeSession.class)),
                 ReplyAwaiter.asConflict(outcome + "."));
     }
 
     private void logOut(Caller caller, String sessionToken) {
-        submit(caller.name(), caller.address(), new AccessInput.LogOut(Secrets.secretHash(sessionToken)));
+        submit(
+                caller.name(),
+                caller.address(),
+                new AccessInput.LogOut(Secrets.secretHash(sessionToken)));
     }
 
     static Optional<String> sessionCookie(HttpRequest request) {
@@ -351,8 +381,11 @@ public final class SessionResource implements Resource {
                 .flatMap(header ->
                         Stream.of(header.value().split(";"))
                                 .map(String::strip)
-                                .filter(cookie -> cookie.startsWith(SharedTokenAuth.SESSION_COOKIE + "="))
-                                .map(cookie -> cookie.substring(SharedTokenAuth.SESSION_COOKIE.length() + 1))
+                                .filter(cookie ->
+                                        cookie.startsWith(SharedTokenAuth.SESSION_COOKIE + "="))
+                                .map(cookie ->
+                                        cookie.substring(
+                                                SharedTokenAuth.SESSION_COOKIE.length() + 1))
                                 .findFirst());
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
@@ -9,6 +8,7 @@ import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.entity.Reply;
+import dev.belay.http.Handlers;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -51,6 +51,7 @@ public final class TokenSessions {
 
     /**
      * Loads the saved logouts.
+     *
      * @param file the file that stores this node's logouts, or empty to keep them only in memory
      */
     public TokenSessions(
@@ -62,7 +63,8 @@ public final class TokenSessions {
         this.entities = entities;
         this.clock = clock;
         this.file = file;
-        lastSaved = file.filter(Files::exists).map(TokenSessions::load).orElse(RevokedSessions.NONE);
+        lastSaved =
+                file.filter(Files::exists).map(TokenSessions::load).orElse(RevokedSessions.NONE);
         revoked = new AtomicReference<>(lastSaved);
     }
 

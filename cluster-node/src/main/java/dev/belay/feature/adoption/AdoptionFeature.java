@@ -1,11 +1,11 @@
 package dev.belay.feature.adoption;
 
+import dev.belay.adoption.AdoptedVms;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
-import dev.belay.importer.disk.ImportStagingArea;
-import dev.belay.adoption.AdoptedVms;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.os.PeriodicTask;
 import java.util.List;
 import java.util.Optional;

@@ -1,23 +1,23 @@
 package dev.belay.feature.adoption;
 
-import dev.belay.decision.vm.state.Vm;
-import dev.belay.decision.vm.state.VmState;
-import dev.belay.feature.vm.VmCreator;
-import dev.belay.feature.vm.VmResource;
-import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.adoption.AdoptDomainJob;
 import dev.belay.adoption.LibvirtJobContext;
 import dev.belay.adoption.RedefineDomainJob;
 import dev.belay.adoption.ReleaseDomainJob;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.feature.vm.VmCreator;
+import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.input.FieldReader;
 import dev.belay.job.ProgressJob;
 import dev.belay.model.VmName;
@@ -73,7 +73,8 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
                                                 "domain",
                                                 fields.text("domain", MAX_NAME_LENGTH),
                                                 "the VM's name in libvirt"),
-                                        fields.text("name", MAX_NAME_LENGTH).map(VmResource::parseName),
+                                        fields.text("name", MAX_NAME_LENGTH)
+                                                .map(VmResource::parseName),
                                         fields.flag("mirror", false),
                                         fields.text("disks", MAX_NAME_LENGTH)
                                                 .map(AdoptionResource::validateDiskChoice),
@@ -105,7 +106,8 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
         String run(LibvirtJobContext context, Vm vm) throws IOException;
     }
 
-    private HttpResponse runOnAdoptedVm(String name, HttpRequest request, String titlePrefix, VmTask task) {
+    private HttpResponse runOnAdoptedVm(
+            String name, HttpRequest request, String titlePrefix, VmTask task) {
         QueryParameters.of(request);
         var state = VmResource.find(api, VmResource.parseName(name));
         if (state.vm().spec().adopted().isEmpty()) {
@@ -164,6 +166,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
     }
 
     private static ProblemException conflict(String cause, String remedy) {
-        return new ProblemException(Problem.Code.CONFLICT, cause + VmResource.NOTHING_CHANGED, remedy);
+        return new ProblemException(
+                Problem.Code.CONFLICT, cause + VmResource.NOTHING_CHANGED, remedy);
     }
 }

@@ -1,16 +1,16 @@
 package dev.belay.feature.alert;
 
-import dev.belay.http.Handlers;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.NodeReports;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
-import dev.belay.http.Responses;
 import dev.belay.http.Endpoint;
+import dev.belay.http.Handlers;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.tls.ServerCertificate;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -28,6 +28,7 @@ public final class AlertFeature {
 
     /**
      * Creates the feature.
+     *
      * @param allowsRemoteLogin whether users can log in from other machines
      */
     public static Feature of(
@@ -60,7 +61,8 @@ public final class AlertFeature {
         var certificateFile = settings.stringValue("http.certificate");
         var validity =
                 certificateFile.isEmpty()
-                        ? endpoint.remoteAccess().map(remoteAccess -> remoteAccess.certificate().validity())
+                        ? endpoint.remoteAccess()
+                                .map(remoteAccess -> remoteAccess.certificate().validity())
                         : ServerCertificate.validity(Path.of(certificateFile));
         var remedy =
                 certificateFile.isEmpty()
@@ -91,7 +93,9 @@ public final class AlertFeature {
                                                                         Instant.now()))
                                                         .stream())
                                         .toList());
-        var reports = new NodeReports(settings.nodeDirectory(), settings.livenessPorts().node(), localReport);
+        var reports =
+                new NodeReports(
+                        settings.nodeDirectory(), settings.livenessPorts().node(), localReport);
         node.livenessPort().setReportSupplier(localReport);
         node.statusSources().setReportLookup(reports::reportOf);
         return new Feature(
@@ -101,8 +105,9 @@ public final class AlertFeature {
 
     /**
      * Returns the route for testing alerts.
+     *
      * @param sendTestAlert sends a test alert through all channels, and blocks until each has a
-     * result
+     *     result
      */
     public static List<Resource> resources(Supplier<List<DeliveryResult>> sendTestAlert) {
         return List.of(routes ->

@@ -56,9 +56,10 @@ final class AlertMailer {
 
     /**
      * Creates a mailer with the default trust store and timeout.
+     *
      * @param heloName this machine's name in the SMTP greeting
      * @param clusterIdentity distinguishes this cluster from other clusters that send mail to the
-     * same recipients
+     *     same recipients
      */
     AlertMailer(MailAccount account, String heloName, Supplier<String> clusterIdentity) {
         this(account, heloName, clusterIdentity, ClientTls::systemDefault, DEFAULT_TIMEOUT);
@@ -91,10 +92,13 @@ final class AlertMailer {
         return send(
                 alert,
                 recipient,
-                timeout.compareTo(AlertTransports.SEND_TIMEOUT) < 0 ? timeout : AlertTransports.SEND_TIMEOUT);
+                timeout.compareTo(AlertTransports.SEND_TIMEOUT) < 0
+                        ? timeout
+                        : AlertTransports.SEND_TIMEOUT);
     }
 
-    private DeliveryResult send(Alert alert, String recipient, Duration timeout) throws InterruptedException {
+    private DeliveryResult send(Alert alert, String recipient, Duration timeout)
+            throws InterruptedException {
         var result = new CompletableFuture<String>();
         // Use a platform thread. On a virtual thread, a slow DNS lookup would block a carrier
         // thread and could stall Raft, which also uses virtual threads.
@@ -113,7 +117,8 @@ final class AlertMailer {
                         .start(() -> transmit(alert, recipient, timeout, result));
         try {
             var response = result.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
-            return new DeliveryResult("mail", "", "%s: %s".formatted(recipient, AlertText.toSingleLine(response)));
+            return new DeliveryResult(
+                    "mail", "", "%s: %s".formatted(recipient, AlertText.toSingleLine(response)));
         } catch (ExecutionException e) {
             return failed(recipient, describeCauses(e.getCause()));
         } catch (TimeoutException _) {
@@ -129,7 +134,8 @@ final class AlertMailer {
     }
 
     private static DeliveryResult failed(String recipient, String reason) {
-        return DeliveryResult.failed("mail", "%s: %s".formatted(recipient, AlertText.toSingleLine(reason)));
+        return DeliveryResult.failed(
+                "mail", "%s: %s".formatted(recipient, AlertText.toSingleLine(reason)));
     }
 
     /**
@@ -146,7 +152,8 @@ final class AlertMailer {
         return reasons.stream().map(String::strip).distinct().collect(Collectors.joining("; "));
     }
 
-    private void transmit(Alert alert, String recipient, Duration timeout, CompletableFuture<String> result) {
+    private void transmit(
+            Alert alert, String recipient, Duration timeout, CompletableFuture<String> result) {
         try {
             transmit(alert, recipient, Session.getInstance(properties(timeout)), result);
         } catch (MessagingException | IOException | RuntimeException | LinkageError e) {
@@ -154,7 +161,8 @@ final class AlertMailer {
         }
     }
 
-    private void transmit(Alert alert, String recipient, Session session, CompletableFuture<String> result)
+    private void transmit(
+            Alert alert, String recipient, Session session, CompletableFuture<String> result)
             throws MessagingException, IOException {
         try (var transport = new SMTPTransport(session, null)) {
             transport.connect(
@@ -162,7 +170,8 @@ final class AlertMailer {
                     account.port(),
                     account.user().isEmpty() ? null : account.user(),
                     account.user().isEmpty() ? null : readPassword());
-            transport.sendMessage(createMessage(session, alert), new Address[] {new InternetAddress(recipient)});
+            transport.sendMessage(
+                    createMessage(session, alert), new Address[] {new InternetAddress(recipient)});
             // The server has accepted the message, even if closing the connection fails.
             result.complete(transport.getLastServerResponse());
         }
@@ -245,7 +254,11 @@ final class AlertMailer {
      */
     private String messageId(Alert alert, String suffix) {
         var alertKey =
-                String.join("\n", clusterIdentity.get(), alert.concern().id(), alert.startedAt().toString());
+                String.join(
+                        "\n",
+                        clusterIdentity.get(),
+                        alert.concern().id(),
+                        alert.startedAt().toString());
         return "<%s.%s@%s>"
                 .formatted(
                         UUID.nameUUIDFromBytes(alertKey.getBytes(StandardCharsets.UTF_8)),

@@ -40,10 +40,14 @@ final class AlertOutbox implements AlertChannel {
 
     /**
      * Creates an empty outbox.
+     *
      * @param probeAlert supplies an alert that tests whether a failing channel works again; used
-     * only if no other alert is due
+     *     only if no other alert is due
      */
-    AlertOutbox(AlertTransports.Destination destination, Supplier<Alert> probeAlert, LongSupplier nanoClock) {
+    AlertOutbox(
+            AlertTransports.Destination destination,
+            Supplier<Alert> probeAlert,
+            LongSupplier nanoClock) {
         this.destination = destination;
         this.probeAlert = probeAlert;
         this.nanoClock = nanoClock;
@@ -54,10 +58,12 @@ final class AlertOutbox implements AlertChannel {
      * problem as open. A resolution is queued behind them.
      */
     synchronized void add(Alert alert) {
-        var queuedAlerts = pendingByProblemId.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
+        var queuedAlerts =
+                pendingByProblemId.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
         queuedAlerts.removeIf(queued ->
                 queued.hasEnded()
-                        ? withheldResolutions.contains(queued) || queued.title().equals(alert.title())
+                        ? withheldResolutions.contains(queued)
+                                || queued.title().equals(alert.title())
                         : !alert.hasEnded());
         queuedAlerts.add(alert);
     }
@@ -67,9 +73,10 @@ final class AlertOutbox implements AlertChannel {
      * withheld but kept, because the recurrence may be brief. If a problem has ended and no
      * resolution is queued here, its alert is dropped, because another node has reported the
      * resolution.
+     *
      * @param openIds the IDs of unresolved problems
      * @param isSuperseded tests whether a problem has ended even though its ID is still in {@code
-     * openIds}
+     *     openIds}
      */
     synchronized void suppressOutdated(Set<String> openIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =
@@ -160,7 +167,8 @@ final class AlertOutbox implements AlertChannel {
     synchronized void markFailing() {
         lastFailure =
                 Optional.of(
-                        DeliveryResult.failed(destination.name(), "delivery failed before this node restarted"));
+                        DeliveryResult.failed(
+                                destination.name(), "delivery failed before this node restarted"));
         retryAtNanos = nanoClock.getAsLong();
     }
 }

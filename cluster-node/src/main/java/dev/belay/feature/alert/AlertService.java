@@ -2,18 +2,18 @@ package dev.belay.feature.alert;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
-import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.alert.Alert;
+import dev.belay.decision.alert.AlertResolution;
 import dev.belay.decision.alert.AlertSenderElection;
 import dev.belay.decision.alert.AlertTracker;
-import dev.belay.decision.alert.AlertResolution;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.HealthSummary;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
@@ -61,6 +61,7 @@ final class AlertService {
 
     /**
      * Creates the service.
+     *
      * @param heartbeatUrl empty to send no heartbeats
      */
     AlertService(
@@ -85,7 +86,8 @@ final class AlertService {
                                         () ->
                                                 testAlert(
                                                         "Alert delivery by %s from %s is working again."
-                                                                .formatted(destination.name(), self)),
+                                                                .formatted(
+                                                                        destination.name(), self)),
                                         System::nanoTime))
                         .toList();
         outboxes.stream()
@@ -98,7 +100,8 @@ final class AlertService {
                     new HeartbeatChannel(
                             "webhook",
                             () ->
-                                    transports.webhook()
+                                    transports
+                                            .webhook()
                                             .statusPayload(
                                                     tracker.openAlerts().stream()
                                                             .filter(alert ->
@@ -154,7 +157,10 @@ final class AlertService {
         var update =
                 tracker.update(
                         concerns,
-                        concern -> resolution.outcome(concern).filter(_ -> !isAboutUntriedChannel(concern)),
+                        concern ->
+                                resolution
+                                        .outcome(concern)
+                                        .filter(_ -> !isAboutUntriedChannel(concern)),
                         clock.instant(),
                         senderRole(cluster));
         tracker = update.next();
@@ -169,8 +175,10 @@ final class AlertService {
                     .forEach(outbox -> outbox.add(alert));
         }
         var openIds = tracker.trackedIds();
-        outboxes.forEach(
-                outbox -> outbox.suppressOutdated(openIds, concern -> AlertTracker.isSuperseded(concern, resolution::outcome)));
+        outboxes.forEach(outbox ->
+                outbox.suppressOutdated(
+                        openIds,
+                        concern -> AlertTracker.isSuperseded(concern, resolution::outcome)));
         var undeliveredIds = undeliveredIds();
         delivered.write(
                 tracker.openAlerts().stream()
@@ -225,7 +233,8 @@ final class AlertService {
 
     /** Sends a test alert through all channels in parallel, and waits for the results. */
     List<DeliveryResult> test() {
-        var alert = testAlert("This test was requested on %s. No action is needed.".formatted(self));
+        var alert =
+                testAlert("This test was requested on %s. No action is needed.".formatted(self));
         var attempts =
                 channels.stream()
                         .map(channel ->

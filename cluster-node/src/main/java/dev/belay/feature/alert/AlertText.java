@@ -44,7 +44,9 @@ final class AlertText {
     /** Sanitizes and truncates external text, such as a mail server's response. */
     static String toSingleLine(String text) {
         var sanitized = PlainText.maskControlCharacters(text.strip().replaceAll("\\s+", " "));
-        return sanitized.length() <= MAX_LINE_LENGTH ? sanitized : sanitized.substring(0, MAX_LINE_LENGTH) + "…";
+        return sanitized.length() <= MAX_LINE_LENGTH
+                ? sanitized
+                : sanitized.substring(0, MAX_LINE_LENGTH) + "…";
     }
 
     static String body(Alert alert) {
@@ -56,7 +58,9 @@ final class AlertText {
                         + PlainText.maskControlCharacters(concern.explanation())
                 : Stream.of(
                                 PlainText.maskControlCharacters(concern.explanation()),
-                                labeled("What to do", PlainText.maskControlCharacters(concern.remedy())),
+                                labeled(
+                                        "What to do",
+                                        PlainText.maskControlCharacters(concern.remedy())),
                                 labeled("Down", formatNames(concern.downVms())),
                                 labeled("Not protected", formatNames(concern.unprotectedVms())))
                         .filter(line -> !line.isEmpty())
@@ -65,7 +69,10 @@ final class AlertText {
 
     private static String formatNames(List<VmName> vms) {
         var listedNames =
-                vms.stream().limit(MAX_VM_NAMES).map(VmName::value).collect(Collectors.joining(", "));
+                vms.stream()
+                        .limit(MAX_VM_NAMES)
+                        .map(VmName::value)
+                        .collect(Collectors.joining(", "));
         return vms.size() <= MAX_VM_NAMES
                 ? listedNames
                 : "%s and %d more".formatted(listedNames, vms.size() - MAX_VM_NAMES);

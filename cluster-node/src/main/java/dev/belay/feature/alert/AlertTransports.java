@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * The configured ways of delivering alerts from this node. A hung command or receiver delays only
  * its own alerts.
+ *
  * @param command a shell command to run for each alert; empty if not configured
  * @param mailer empty if mail is not configured
  */
@@ -31,8 +32,9 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
 
     /**
      * A receiver of alerts. Each mail recipient is a separate destination.
+     *
      * @param testSender sends test alerts; may time out sooner, because a user is waiting for the
-     * result
+     *     result
      */
     record Destination(String name, Sender sender, Sender testSender) {
         Destination(String name, Sender sender) {
@@ -51,7 +53,8 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
     List<Destination> destinations() {
         var destinations = new ArrayList<Destination>();
         if (!command.isEmpty()) {
-            destinations.add(new Destination("command", alert -> toResult("command", runCommand(alert))));
+            destinations.add(
+                    new Destination("command", alert -> toResult("command", runCommand(alert))));
         }
         if (!webhook.url().isEmpty() && !webhook.isMonitor()) {
             destinations.add(
@@ -63,7 +66,8 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
                                             WebhookClient.send(webhook.alertPayload(alert)))));
         }
         mailer.ifPresent(mailSender ->
-                mailSender.recipients()
+                mailSender
+                        .recipients()
                         .forEach(recipient ->
                                 destinations.add(
                                         new Destination(
@@ -74,7 +78,9 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
     }
 
     private static DeliveryResult toResult(String channel, String error) {
-        return error.isEmpty() ? DeliveryResult.sent(channel) : DeliveryResult.failed(channel, error);
+        return error.isEmpty()
+                ? DeliveryResult.sent(channel)
+                : DeliveryResult.failed(channel, error);
     }
 
     private static DeliveryResult trySend(String name, Sender sender, Alert alert) {
@@ -110,7 +116,14 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
             return "";
         }
         var output = execution.output(OUTPUT_DRAIN_TIMEOUT).getBytes(StandardCharsets.UTF_8);
-        var truncatedOutput = new String(output, 0, Math.min(output.length, MAX_OUTPUT_BYTES), StandardCharsets.UTF_8);
-        return "exited with status %d. %s".formatted(process.exitValue(), truncatedOutput.strip()).strip();
+        var truncatedOutput =
+                new String(
+                        output,
+                        0,
+                        Math.min(output.length, MAX_OUTPUT_BYTES),
+                        StandardCharsets.UTF_8);
+        return "exited with status %d. %s"
+                .formatted(process.exitValue(), truncatedOutput.strip())
+                .strip();
     }
 }

@@ -1,13 +1,18 @@
 package dev.belay.feature.alert;
 
 import dev.belay.model.WireName;
+
 /**
  * The result of an attempt to deliver an alert.
+ *
  * @param channel {@code command}, {@code webhook}, {@code heartbeat} or {@code mail}
  * @param error why the delivery failed; empty on success
  * @param response the receiver's response; may be empty
  */
-public record DeliveryResult(@WireName("way") String channel, @WireName("fault") String error, @WireName("said") String response) {
+public record DeliveryResult(
+        @WireName("way") String channel,
+        @WireName("fault") String error,
+        @WireName("said") String response) {
     static DeliveryResult sent(String channel) {
         return new DeliveryResult(channel, "", "");
     }

@@ -32,8 +32,9 @@ final class HeartbeatChannel implements AlertChannel {
 
     /**
      * Creates the channel.
+     *
      * @param payload supplies the request; a changed request is sent without waiting for the
-     * interval
+     *     interval
      */
     HeartbeatChannel(
             String name,

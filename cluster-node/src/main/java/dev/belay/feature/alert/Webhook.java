@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 
 /**
  * Formats alerts for the service behind a webhook URL.
+ *
  * @param url empty if no webhook is configured
  * @param format the value of {@code belay.alerts.webhook-format}
  */
@@ -81,13 +82,16 @@ record Webhook(String url, String format) {
         var text =
                 openAlerts.isEmpty()
                         ? "OK"
-                        : openAlerts.stream().map(AlertText::title).collect(Collectors.joining("; "));
+                        : openAlerts.stream()
+                                .map(AlertText::title)
+                                .collect(Collectors.joining("; "));
         return Payload.get(
                 "%s?status=%s&msg=%s"
                         .formatted(
                                 url.replaceFirst("[?#].*", ""),
                                 openAlerts.isEmpty() ? "up" : "down",
-                                URLEncoder.encode(truncate(text, MAX_TITLE_BYTES), StandardCharsets.UTF_8)));
+                                URLEncoder.encode(
+                                        truncate(text, MAX_TITLE_BYTES), StandardCharsets.UTF_8)));
     }
 
     /**
@@ -96,7 +100,10 @@ record Webhook(String url, String format) {
      */
     Payload alertPayload(Alert alert) throws IOException {
         var title = AlertText.title(alert);
-        var text = truncate((title + "\n" + AlertText.body(alert)).replace("](", "] ("), MAX_TEXT_BYTES);
+        var text =
+                truncate(
+                        (title + "\n" + AlertText.body(alert)).replace("](", "] ("),
+                        MAX_TEXT_BYTES);
         return switch (receiver()) {
             case JSON, UPTIME_KUMA -> jsonPayload(JSON.readTree(AlertText.json(alert)));
             case SLACK ->
@@ -107,8 +114,14 @@ record Webhook(String url, String format) {
                                             .replace("<", "&lt;")
                                             .replace(">", "&gt;")));
             case DISCORD ->
-                    jsonPayload(Map.of("content", text, "allowed_mentions", Map.of("parse", List.of())));
-            case GOOGLE_CHAT -> jsonPayload(Map.of("text", text.replace('<', '‹').replace('>', '›')));
+                    jsonPayload(
+                            Map.of(
+                                    "content",
+                                    text,
+                                    "allowed_mentions",
+                                    Map.of("parse", List.of())));
+            case GOOGLE_CHAT ->
+                    jsonPayload(Map.of("text", text.replace('<', '‹').replace('>', '›')));
             case TEAMS -> jsonPayload(teamsCard(alert, text));
             case NTFY ->
                     new Payload(

@@ -42,6 +42,7 @@ final class WebhookClient {
 
     /**
      * An HTTP request to send.
+     *
      * @param body empty for a GET
      */
     record Payload(String url, Map<String, String> headers, String body) {
@@ -63,7 +64,8 @@ final class WebhookClient {
                     call.get(AlertTransports.SEND_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS),
                     payload.url());
         } catch (ExecutionException e) {
-            return redact(describeFailure(Objects.requireNonNullElse(e.getCause(), e)), payload.url());
+            return redact(
+                    describeFailure(Objects.requireNonNullElse(e.getCause(), e)), payload.url());
         } catch (TimeoutException _) {
             return "timed out after %d s".formatted(AlertTransports.SEND_TIMEOUT.toSeconds());
         } finally {
@@ -110,8 +112,12 @@ final class WebhookClient {
                 var detail =
                         location.isPresent()
                                 ? "use the redirect target instead: " + location.get()
-                                : new String(body.readNBytes(MAX_RESPONSE_BYTES), StandardCharsets.UTF_8);
-                return "HTTP status " + response.statusCode() + (detail.isBlank() ? "" : ": " + detail);
+                                : new String(
+                                        body.readNBytes(MAX_RESPONSE_BYTES),
+                                        StandardCharsets.UTF_8);
+                return "HTTP status "
+                        + response.statusCode()
+                        + (detail.isBlank() ? "" : ": " + detail);
             }
         } finally {
             client.shutdownNow();

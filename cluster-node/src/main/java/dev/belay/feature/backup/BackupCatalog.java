@@ -1,16 +1,16 @@
 package dev.belay.feature.backup;
 
-import dev.belay.model.WireName;
-import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.decision.backup.SnapshotRecord;
+import dev.belay.http.Handlers;
 import dev.belay.http.QueryParameters;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.server.ServerQueryHandler;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -44,10 +44,11 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
 
     /**
      * A backup or snapshot as the API shows it.
+     *
      * @param name a snapshot's name, or a backup's directory name
      * @param servers the servers that can read the backup
      * @param missingDisks the VM's disks that are not in the backup; reverting to the backup would
-     * detach them
+     *     detach them
      */
     public record BackupView(
             String name,
@@ -64,7 +65,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
             @WireName("detaches") List<String> missingDisks) {
         boolean matches(String nameOrPath) {
             return name.equals(nameOrPath)
-                    || (!directory.isEmpty() && nameOrPath.replaceFirst("/$", "").equals(directory));
+                    || (!directory.isEmpty()
+                            && nameOrPath.replaceFirst("/$", "").equals(directory));
         }
     }
 
@@ -77,7 +79,10 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
         // Servers that run Belay 0.3.0 or older accept only one ID.
         var ids =
                 owner.vmIds().reversed().stream()
-                        .limit(reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION ? 1 : MAX_VM_IDS)
+                        .limit(
+                                reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION
+                                        ? 1
+                                        : MAX_VM_IDS)
                         .collect(Collectors.joining(" "));
         return owner.targets().isEmpty()
                 ? Map.of()
@@ -87,7 +92,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                                         owner.vm(), ids, owner.targets(), replyTo)));
     }
 
-    List<BackupView> merge(BackupOwner owner, Map<ServerName, ServerQueryHandler.BackupsListed> replies) {
+    List<BackupView> merge(
+            BackupOwner owner, Map<ServerName, ServerQueryHandler.BackupsListed> replies) {
         var serversByBackup = new HashMap<ListedBackup, List<ServerName>>();
         replies.forEach((server, reply) -> {
             for (var backup : reply.backups()) {
@@ -95,7 +101,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
             }
         });
         var views = new ArrayList<BackupView>();
-        serversByBackup.forEach((backup, serversWithAccess) -> views.add(view(owner, backup, serversWithAccess)));
+        serversByBackup.forEach(
+                (backup, serversWithAccess) -> views.add(view(owner, backup, serversWithAccess)));
         for (var record : owner.snapshots()) {
             if (serversByBackup.keySet().stream().noneMatch(backup -> refersTo(record, backup))) {
                 views.add(view(owner, record, stateWhenNotFound(record, replies.keySet())));
@@ -114,7 +121,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
      */
     private static boolean refersTo(SnapshotRecord record, ListedBackup backup) {
         return backup.snapshot().equals(Optional.of(record.name()))
-                && (record.directory().isEmpty() || record.directory().endsWith("/" + backup.name()));
+                && (record.directory().isEmpty()
+                        || record.directory().endsWith("/" + backup.name()));
     }
 
     private State stateWhenNotFound(SnapshotRecord record, Set<ServerName> respondingServers) {
@@ -123,7 +131,9 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
         }
         boolean isMember =
                 reader.nodes().stream().anyMatch(node -> node.name().equals(record.node()));
-        return isMember && !respondingServers.contains(record.node()) ? State.UNAVAILABLE : State.MISSING;
+        return isMember && !respondingServers.contains(record.node())
+                ? State.UNAVAILABLE
+                : State.MISSING;
     }
 
     private static BackupView view(BackupOwner owner, SnapshotRecord record, State state) {

@@ -59,10 +59,14 @@ public final class BackupFeature {
     }
 
     public static List<Resource> resources(
-            ApiContext api, BackupService backups, BackupHistory history, SnapshotRecorder recorder) {
+            ApiContext api,
+            BackupService backups,
+            BackupHistory history,
+            SnapshotRecorder recorder) {
         var backupResource = new BackupResource(api, backups);
         var catalog = new BackupCatalog(api.reader(), api.servers());
-        var snapshotResource = new SnapshotResource(api, backupResource, catalog, history.owners(), recorder);
+        var snapshotResource =
+                new SnapshotResource(api, backupResource, catalog, history.owners(), recorder);
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),

@@ -40,9 +40,11 @@ final class BackupMonitor {
 
     /**
      * Creates a monitor.
+     *
      * @param shouldContinue is polled every second; the backup is aborted once it returns false
      */
-    BackupMonitor(ActorSystem<?> system, Clock clock, Instant startedAt, BooleanSupplier shouldContinue) {
+    BackupMonitor(
+            ActorSystem<?> system, Clock clock, Instant startedAt, BooleanSupplier shouldContinue) {
         this.system = system;
         this.clock = clock;
         this.startedAt = startedAt;
@@ -53,8 +55,9 @@ final class BackupMonitor {
     /**
      * Waits for the backup's result. Returns empty if the backup was aborted because {@code
      * shouldContinue} returned false.
+     *
      * @param startReply the reply to the start request; must time out by itself, because this
-     * method waits for it indefinitely
+     *     method waits for it indefinitely
      */
     Optional<BackupAttempt> awaitResult(CompletionStage<Reply<Source<ProgressLine, ?>>> startReply)
             throws InterruptedException {
@@ -113,7 +116,9 @@ final class BackupMonitor {
         }
         // Any line with a byte count is treated as progress, because one percent may take hours.
         // Servers that send byte counts detect stalls themselves.
-        if (line.percent() > lastPercent || line.bytes().isPresent() || line.waitingFor().isPresent()) {
+        if (line.percent() > lastPercent
+                || line.bytes().isPresent()
+                || line.waitingFor().isPresent()) {
             lastPercent = line.percent();
             lastProgressAt = clock.instant();
         }

@@ -28,12 +28,20 @@ final class BackupParametersFactory {
 
     /**
      * Returns the parameters for a backup that starts now.
+     *
      * @param targetDirectory the parent of the new backup's directory
      * @param keep see {@link BackupParameters#keep}
      */
-    static BackupParameters create(ClusterReader reader, VmSpec spec, String targetDirectory, int keep, Instant now) {
-        var directory = "%s/%s-%s".formatted(targetDirectory.replaceAll("/+$", ""), spec.name(), TIMESTAMP_FORMAT.format(now));
-        return new BackupParameters(directory, restoreSpecJson(spec, directory), keep, directoriesInUse(reader));
+    static BackupParameters create(
+            ClusterReader reader, VmSpec spec, String targetDirectory, int keep, Instant now) {
+        var directory =
+                "%s/%s-%s"
+                        .formatted(
+                                targetDirectory.replaceAll("/+$", ""),
+                                spec.name(),
+                                TIMESTAMP_FORMAT.format(now));
+        return new BackupParameters(
+                directory, restoreSpecJson(spec, directory), keep, directoriesInUse(reader));
     }
 
     /**

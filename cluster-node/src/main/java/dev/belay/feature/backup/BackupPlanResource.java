@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import dev.belay.model.WireName;
 import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupParameters;
@@ -11,20 +10,21 @@ import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.Amounts;
 import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -124,7 +124,11 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
         var directory =
                 fields.required(
                         "to",
-                        fields.text("to", MAX_DIRECTORY_LENGTH, expectedFormat, text -> text.startsWith("/")),
+                        fields.text(
+                                "to",
+                                MAX_DIRECTORY_LENGTH,
+                                expectedFormat,
+                                text -> text.startsWith("/")),
                         expectedFormat);
         int keep = fields.number("keep", 1, BackupResource.MAX_KEEP, Optional.of(0));
         var hourAndMinute =
@@ -148,7 +152,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                 api.replyAwaiter()
                         .await(
                                 ReplyAwaiter.RequestInfo.idempotent(
-                                        "set backup schedule for " + command.vm(), "/api/v1/backups"),
+                                        "set backup schedule for " + command.vm(),
+                                        "/api/v1/backups"),
                                 api.entities()
                                         .request(
                                                 Singletons.BACKUPS,

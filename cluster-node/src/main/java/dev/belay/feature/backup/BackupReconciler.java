@@ -6,9 +6,9 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.feature.NodeContext;
+import dev.belay.os.Await;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.TimeMark;
-import dev.belay.os.Await;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -44,7 +44,11 @@ final class BackupReconciler {
 
     PeriodicTask task() {
         return new PeriodicTask(
-                "backup-records", "update the backup records", POLL_INTERVAL, () -> POLL_INTERVAL, this::reconcile);
+                "backup-records",
+                "update the backup records",
+                POLL_INTERVAL,
+                () -> POLL_INTERVAL,
+                this::reconcile);
     }
 
     private void reconcile() {

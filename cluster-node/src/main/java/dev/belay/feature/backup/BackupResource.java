@@ -5,10 +5,10 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.http.TaskRegistry;
@@ -38,7 +38,9 @@ final class BackupResource implements Resource {
         this.reader = api.reader();
         this.tasks = api.tasks();
         this.backups = backups;
-        this.replyAwaiter = new ReplyAwaiter(api.limits().requestTimeout().plus(FileSystemFreeze.MANUAL_BACKUP_TIMEOUT));
+        this.replyAwaiter =
+                new ReplyAwaiter(
+                        api.limits().requestTimeout().plus(FileSystemFreeze.MANUAL_BACKUP_TIMEOUT));
 
         this.vmFinder = vm -> VmResource.find(api, vm);
     }
@@ -75,13 +77,19 @@ final class BackupResource implements Resource {
      * Starts a backup and returns its progress stream. This method blocks until the backup has
      * captured a point-in-time view of the disks.
      */
-    Source<ProgressLine, ?> start(VmName vm, String targetDirectory, int keepCount, BackupOptions options) {
+    Source<ProgressLine, ?> start(
+            VmName vm, String targetDirectory, int keepCount, BackupOptions options) {
         var state = vmFinder.apply(vm);
         var startReply =
                 replyAwaiter.awaitWithTimeout(
                         backups.start(
                                 state,
-                                BackupParametersFactory.create(reader, state.vm().spec(), targetDirectory, keepCount, Instant.now()),
+                                BackupParametersFactory.create(
+                                        reader,
+                                        state.vm().spec(),
+                                        targetDirectory,
+                                        keepCount,
+                                        Instant.now()),
                                 options));
         return ReplyAwaiter.getOrThrow(
                 startReply,
@@ -92,7 +100,8 @@ final class BackupResource implements Resource {
     private static String parseSeries(QueryParameters query) {
         var series = query.text("series").orElse(BackupOptions.MANUAL.series());
         if (!series.matches("[a-z0-9-]{1,40}")
-                || Set.of(BackupOptions.DAILY.series(), BackupOptions.SNAPSHOT_SERIES).contains(series)) {
+                || Set.of(BackupOptions.DAILY.series(), BackupOptions.SNAPSHOT_SERIES)
+                        .contains(series)) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
                     "Invalid series name '%s': use 1 to 40 characters (a-z, 0-9 or '-'). The name 'daily' is reserved for scheduled backups, and 'snapshot' for snapshots."

@@ -63,7 +63,8 @@ final class BackupScheduler {
                 && !plans.plans().isEmpty()
                 && isLeader.getAsBoolean()
                 && reader.isCurrent()) {
-            var duePlan = plans.nextDue(clock.instant(), vm -> findVmWithCompleteDisks(vm).isPresent());
+            var duePlan =
+                    plans.nextDue(clock.instant(), vm -> findVmWithCompleteDisks(vm).isPresent());
             if (duePlan.isPresent()) {
                 unconfirmedResult = runBackup(duePlan.get());
             }
@@ -92,7 +93,12 @@ final class BackupScheduler {
         var schedule = plan.schedule();
         var startedAt = clock.instant();
         var parameters =
-                BackupParametersFactory.create(reader, vm.get().vm().spec(), schedule.directory(), schedule.keep(), startedAt);
+                BackupParametersFactory.create(
+                        reader,
+                        vm.get().vm().spec(),
+                        schedule.directory(),
+                        schedule.keep(),
+                        startedAt);
         LOG.info("starting daily backup of {} to {}", plan.vm(), parameters.directory());
         return new BackupMonitor(system, clock, startedAt, () -> shouldContinue(plan))
                 .awaitResult(backups.start(vm.get(), parameters, BackupOptions.DAILY))

@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
@@ -17,15 +16,16 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.DiskJobRecorder;
 import dev.belay.feature.vm.VmQueries;
-import dev.belay.job.ProgressLine;
+import dev.belay.http.Handlers;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.BackupOptions;
-import dev.belay.model.spec.GuestOs;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
-import dev.belay.server.ServerQueryHandler;
+import dev.belay.model.spec.GuestOs;
 import dev.belay.server.ServerNode;
+import dev.belay.server.ServerQueryHandler;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
@@ -69,10 +69,15 @@ record BackupStarter(
         var diskCopies = CompleteDiskCopies.of(vm);
         var historyContext = history.contextFor(spec, parameters.directory(), options);
         var refusal =
-                reader.versionRefusal(isStopped ? JOBS_MIN_CLUSTER_VERSION : BackupScheduler.MIN_CLUSTER_VERSION)
+                reader.versionRefusal(
+                                isStopped
+                                        ? JOBS_MIN_CLUSTER_VERSION
+                                        : BackupScheduler.MIN_CLUSTER_VERSION)
                         .or(() -> BackupParameters.unsupportedReason(spec))
                         .or(() -> DiskJobConflicts.jobRejectionReason(vm, reader.view()))
-                        .or(() -> Optional.of(CompleteDiskCopies.unavailableReason(vm)).filter(_ -> diskCopies.isEmpty()))
+                        .or(() ->
+                                Optional.of(CompleteDiskCopies.unavailableReason(vm))
+                                        .filter(_ -> diskCopies.isEmpty()))
                         .or(() ->
                                 Optional.of(
                                                 "This node is still catching up on the cluster log. Try again in a moment")
@@ -82,7 +87,11 @@ record BackupStarter(
         }
         var jobs =
                 diskCopies.stream()
-                        .map(disks -> new BackupJob(parameters, disks, historyContext.filter(_ -> !isClusterUpgrading)))
+                        .map(disks ->
+                                new BackupJob(
+                                        parameters,
+                                        disks,
+                                        historyContext.filter(_ -> !isClusterUpgrading)))
                         .toList();
         var startReply =
                 isStopped
@@ -98,7 +107,8 @@ record BackupStarter(
                         ? FileSystemFreeze.withWarning(startReply, FileSystemFreeze.VSS_WARNING)
                         : startReply;
         return isClusterUpgrading && parameters.keep() > 0
-                ? FileSystemFreeze.withWarning(replyWithVssWarning, BackupWriter.RETENTION_PAUSED_WARNING)
+                ? FileSystemFreeze.withWarning(
+                        replyWithVssWarning, BackupWriter.RETENTION_PAUSED_WARNING)
                 : replyWithVssWarning;
     }
 
@@ -116,7 +126,9 @@ record BackupStarter(
                         : reply;
             }
             serversByRefusal.merge(
-                    reason, job.disks().server().value(), (previousServers, server) -> previousServers + " and " + server);
+                    reason,
+                    job.disks().server().value(),
+                    (previousServers, server) -> previousServers + " and " + server);
         }
         return Reply.conflict(
                 serversByRefusal.entrySet().stream()
@@ -128,8 +140,10 @@ record BackupStarter(
                         .collect(Collectors.joining(". ")));
     }
 
-    private Reply<Source<ProgressLine, ?>> recordDiskJob(BackupJob job, Reply<Source<ProgressLine, ?>> reply) {
-        boolean isSnapshot = job.history().flatMap(context -> context.options().snapshot()).isPresent();
+    private Reply<Source<ProgressLine, ?>> recordDiskJob(
+            BackupJob job, Reply<Source<ProgressLine, ?>> reply) {
+        boolean isSnapshot =
+                job.history().flatMap(context -> context.options().snapshot()).isPresent();
         return job.disks() instanceof BackupJob.InUse(var runRight)
                 ? new DiskJobRecorder(reader, entities)
                         .recordIfStarted(
@@ -160,14 +174,19 @@ record BackupStarter(
             // alone, so disable pruning.
             return new ServerQueryHandler.StartLegacyBackup(
                     runRight,
-                    new BackupParameters(job.parameters().directory(), job.parameters().specification(), 0, Set.of()),
+                    new BackupParameters(
+                            job.parameters().directory(),
+                            job.parameters().specification(),
+                            0,
+                            Set.of()),
                     replyTo);
         }
         return new ServerQueryHandler.StartBackup(job, replyTo);
     }
 
     /** Records the completed backup in the cluster log before emitting the last progress line. */
-    private Source<ProgressLine, ?> recordOnCompletion(VmName vm, Source<ProgressLine, ?> progress) {
+    private Source<ProgressLine, ?> recordOnCompletion(
+            VmName vm, Source<ProgressLine, ?> progress) {
         return progress.mapAsync(1, line -> recordIfDone(vm, line)).mapConcat(lines -> lines);
     }
 

@@ -35,7 +35,8 @@ record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implem
             // VM.
             if (locks.isEmpty()
                     || !Await.until(
-                            CATCH_UP_TIMEOUT, () -> reader.state(Singletons.BACKUP_LOCKS).contains(lockId))) {
+                            CATCH_UP_TIMEOUT,
+                            () -> reader.state(Singletons.BACKUP_LOCKS).contains(lockId))) {
                 throw new IOException("the cluster did not confirm that no restore needs it");
             }
             var neededDirectories = new HashSet<>(locks.get().pinnedDirectories());

@@ -1,8 +1,8 @@
 package dev.belay.feature.backup;
 
-import dev.belay.http.Handlers;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
+import dev.belay.http.Handlers;
 import dev.belay.job.ProgressLine;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.server.GuestStreams;
@@ -20,10 +20,12 @@ import org.apache.pekko.stream.javadsl.Source;
  * Freezes a guest's file systems while a backup captures a point-in-time view of the disks, so that
  * the file systems need no repair after a restore. The guest and the backup may run on different
  * servers. If freezing fails, the backup continues with a warning.
+ *
  * @param guestConnector opens a stream to one of a guest's endpoints
  */
 record FileSystemFreeze(
-        BiFunction<VmState.Present, GuestEndpoint, CompletionStage<Reply<GuestStreams>>> guestConnector,
+        BiFunction<VmState.Present, GuestEndpoint, CompletionStage<Reply<GuestStreams>>>
+                guestConnector,
         ActorSystem<?> system) {
     /**
      * The longest that a manual backup waits for the freeze. It is short because the client's
@@ -36,17 +38,24 @@ record FileSystemFreeze(
 
     /**
      * Starts the backup while the file systems are frozen.
+     *
      * @param startBackup must block until the backup has captured its view of the disks
      */
     Reply<Source<ProgressLine, ?>> withFrozenFileSystems(
-            VmState.Present vm, boolean isScheduled, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
+            VmState.Present vm,
+            boolean isScheduled,
+            Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
         var guestTimeout = vm.vm().spec().guestOs().freezeTimeout();
-        var timeout = isScheduled || guestTimeout.compareTo(MANUAL_BACKUP_TIMEOUT) < 0 ? guestTimeout : MANUAL_BACKUP_TIMEOUT;
+        var timeout =
+                isScheduled || guestTimeout.compareTo(MANUAL_BACKUP_TIMEOUT) < 0
+                        ? guestTimeout
+                        : MANUAL_BACKUP_TIMEOUT;
         if (!vm.vm().spec().guestAgent()) {
             return startBackup.get();
         }
         if (!(vm instanceof VmState.Running)) {
-            return withNotFrozenWarning(startBackup.get(), "the VM is in lockstep or still syncing");
+            return withNotFrozenWarning(
+                    startBackup.get(), "the VM is in lockstep or still syncing");
         }
         Reply<GuestStreams> reply;
         try {
@@ -55,8 +64,10 @@ record FileSystemFreeze(
             reply = Reply.conflict("the guest agent did not respond in time");
         }
         return switch (reply) {
-            case Reply.Done<GuestStreams>(var freezeStream) -> startThenThaw(freezeStream, startBackup);
-            case Reply.Refused<GuestStreams>(_, var reason) -> withNotFrozenWarning(startBackup.get(), reason);
+            case Reply.Done<GuestStreams>(var freezeStream) ->
+                    startThenThaw(freezeStream, startBackup);
+            case Reply.Refused<GuestStreams>(_, var reason) ->
+                    withNotFrozenWarning(startBackup.get(), reason);
         };
     }
 
@@ -67,20 +78,25 @@ record FileSystemFreeze(
     private Reply<Source<ProgressLine, ?>> startThenThaw(
             GuestStreams freezeStream, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
         var killSwitchAndCompletion =
-                freezeStream.readOnlySource()
+                freezeStream
+                        .readOnlySource()
                         .viaMat(KillSwitches.single(), Keep.right())
                         .toMat(Sink.ignore(), Keep.both())
                         .run(system);
         try {
             var startReply = startBackup.get();
-            boolean wasThawedEarly = killSwitchAndCompletion.second().toCompletableFuture().isDone();
-            return wasThawedEarly ? withNotFrozenWarning(startReply, "the backup took too long to start") : startReply;
+            boolean wasThawedEarly =
+                    killSwitchAndCompletion.second().toCompletableFuture().isDone();
+            return wasThawedEarly
+                    ? withNotFrozenWarning(startReply, "the backup took too long to start")
+                    : startReply;
         } finally {
             killSwitchAndCompletion.first().shutdown();
         }
     }
 
-    private static Reply<Source<ProgressLine, ?>> withNotFrozenWarning(Reply<Source<ProgressLine, ?>> startReply, String reason) {
+    private static Reply<Source<ProgressLine, ?>> withNotFrozenWarning(
+            Reply<Source<ProgressLine, ?>> startReply, String reason) {
         return withWarning(
                 startReply,
                 "the guest's file systems were not frozen, so the backup is only crash-consistent: "
@@ -90,6 +106,7 @@ record FileSystemFreeze(
     /** Prepends a warning to the progress stream. */
     static Reply<Source<ProgressLine, ?>> withWarning(
             Reply<Source<ProgressLine, ?>> startReply, String warning) {
-        return startReply.map(progress -> Source.single(ProgressLine.ofWarning(warning)).concat(progress));
+        return startReply.map(
+                progress -> Source.single(ProgressLine.ofWarning(warning)).concat(progress));
     }
 }

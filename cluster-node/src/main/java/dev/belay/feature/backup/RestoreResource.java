@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import dev.belay.http.Handlers;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.cluster.BackupHistory;
@@ -9,18 +8,19 @@ import dev.belay.decision.backup.BackupLocks;
 import dev.belay.feature.vm.BackupPins;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.feature.vm.VmRestorer;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.http.TaskRegistry;
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.server.ServerQueryHandler;
@@ -92,7 +92,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                 "Clone %s as %s".formatted(vm, cloneName),
                 vm,
                 backupName.isPresent()
-                        ? verifyAndApply(owner, backupName.get(), guardAgainstPruning(vm, request, action))
+                        ? verifyAndApply(
+                                owner, backupName.get(), guardAgainstPruning(vm, request, action))
                         : snapshotAndApply(owner, cloneName, action));
     }
 
@@ -101,7 +102,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
      * could prune the backup that the action reads. Newer cluster versions pin that backup instead,
      * so they need no wrapper.
      */
-    private RestoreAction guardAgainstPruning(VmName vm, HttpRequest request, RestoreAction action) {
+    private RestoreAction guardAgainstPruning(
+            VmName vm, HttpRequest request, RestoreAction action) {
         return api.reader().version() >= BackupLocks.MIN_CLUSTER_VERSION
                 ? action
                 : (spec, restoredBytes) -> {
@@ -110,12 +112,18 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                 };
     }
 
-    private Source<ProgressLine, ?> snapshotAndApply(BackupOwner owner, VmName cloneName, RestoreAction action) {
+    private Source<ProgressLine, ?> snapshotAndApply(
+            BackupOwner owner, VmName cloneName, RestoreAction action) {
         var progress =
                 snapshotResource.take(
                         owner, "clone-%s-%d".formatted(cloneName, Instant.now().getEpochSecond()));
         return TaskRegistry.chain(
-                progress, finalLine -> verifyAndApply(new ServerName(finalLine.server()), finalLine.backupDirectory(), action));
+                progress,
+                finalLine ->
+                        verifyAndApply(
+                                new ServerName(finalLine.server()),
+                                finalLine.backupDirectory(),
+                                action));
     }
 
     private HttpResponse restore(String name, HttpRequest request) {
@@ -134,7 +142,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private VmName requireUnusedName(String text, HttpRequest request) {
         var name = VmResource.parseName(text);
         BackupResource.requireAccessToAllVms(Caller.of(request));
-        if (api.reader().vms().stream().anyMatch(existing -> existing.vm().spec().name().equals(name))) {
+        if (api.reader().vms().stream()
+                .anyMatch(existing -> existing.vm().spec().name().equals(name))) {
             throw new ProblemException(
                     Problem.Code.NAME_TAKEN,
                     "A VM named '%s' already exists. Nothing was changed.".formatted(name),
@@ -153,7 +162,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         };
     }
 
-    private Source<ProgressLine, ?> verifyAndApply(BackupOwner owner, String name, RestoreAction action) {
+    private Source<ProgressLine, ?> verifyAndApply(
+            BackupOwner owner, String name, RestoreAction action) {
         var backup = snapshotResource.catalog().find(owner, name);
         if (backup.problem().isPresent()) {
             throw SnapshotResource.conflict(
@@ -167,11 +177,15 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         return verifyAndApply(backup.servers().getFirst(), backup.directory(), action);
     }
 
-    private Source<ProgressLine, ?> verifyAndApply(ServerName server, String directory, RestoreAction action) {
+    private Source<ProgressLine, ?> verifyAndApply(
+            ServerName server, String directory, RestoreAction action) {
         return new BackupPins(api)
                 .pinWhileStreaming(
                         directory,
-                        () -> TaskRegistry.chain(verify(server, directory), finalLine -> run(action, finalLine)));
+                        () ->
+                                TaskRegistry.chain(
+                                        verify(server, directory),
+                                        finalLine -> run(action, finalLine)));
     }
 
     private Source<ProgressLine, ?> verify(ServerName server, String directory) {
@@ -180,9 +194,12 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                         api.servers()
                                 .open(
                                         server,
-                                        replyTo -> new ServerQueryHandler.VerifyBackup(directory, replyTo)));
+                                        replyTo ->
+                                                new ServerQueryHandler.VerifyBackup(
+                                                        directory, replyTo)));
         return ProgressChannel.decode(
-                ReplyAwaiter.getOrThrow(reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
+                ReplyAwaiter.getOrThrow(
+                        reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
     }
 
     private static Source<ProgressLine, ?> run(RestoreAction action, ProgressLine finalLine) {
@@ -201,6 +218,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private static Source<ProgressLine, ?> completionLine(VmName vm, Optional<String> warning) {
-        return Source.single(ProgressLine.succeeded(Map.of("name", vm.value())).withWarning(warning));
+        return Source.single(
+                ProgressLine.succeeded(Map.of("name", vm.value())).withWarning(warning));
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.BackupOwner;
@@ -11,6 +10,7 @@ import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
+import dev.belay.http.Handlers;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -54,7 +54,8 @@ public final class SnapshotRecorder {
     }
 
     /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
-    Source<ProgressLine, ?> take(BackupOwner owner, String name, Supplier<Source<ProgressLine, ?>> startSnapshot) {
+    Source<ProgressLine, ?> take(
+            BackupOwner owner, String name, Supplier<Source<ProgressLine, ?>> startSnapshot) {
         if (reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION) {
             return startSnapshot.get();
         }
@@ -71,7 +72,10 @@ public final class SnapshotRecorder {
             }
             return withOutcomeRecording(vm, attempt, startSnapshot.get());
         } catch (RuntimeException e) {
-            Handlers.await(recordOutcome(vm, attempt.failedWith(ExceptionMapper.toProblem(e, "snapshot").detail())));
+            Handlers.await(
+                    recordOutcome(
+                            vm,
+                            attempt.failedWith(ExceptionMapper.toProblem(e, "snapshot").detail())));
             throw e;
         }
     }
@@ -80,16 +84,21 @@ public final class SnapshotRecorder {
             VmName vm, SnapshotRecord attempt, Source<ProgressLine, ?> lines) {
         return lines.mapAsync(1, line -> onProgress(vm, attempt, line).thenApply(_ -> line))
                 .watchTermination((_, termination) ->
-                        termination.handle((_, failure) ->
+                        termination
+                                .handle((_, failure) ->
                                         failure == null
                                                 ? "The snapshot was canceled"
                                                 : "Lost the connection to the server that was saving it")
-                                .thenCompose(cause -> recordOutcome(vm, attempt.failedWith(cause))));
+                                .thenCompose(
+                                        cause -> recordOutcome(vm, attempt.failedWith(cause))));
     }
 
-    private CompletionStage<?> onProgress(VmName vm, SnapshotRecord attempt, ProgressLine progress) {
+    private CompletionStage<?> onProgress(
+            VmName vm, SnapshotRecord attempt, ProgressLine progress) {
         if (progress.done()) {
-            return recordOutcome(vm, attempt.savedIn(new ServerName(progress.server()), progress.backupDirectory()));
+            return recordOutcome(
+                    vm,
+                    attempt.savedIn(new ServerName(progress.server()), progress.backupDirectory()));
         }
         return progress.error().isPresent()
                 ? recordOutcome(vm, attempt.failedWith(progress.error().get()))
@@ -102,7 +111,9 @@ public final class SnapshotRecorder {
      */
     private CompletionStage<?> recordOutcome(VmName vm, SnapshotRecord outcome) {
         var current = attempts.get(outcome.id());
-        return current != null && current.pending() && attempts.replace(outcome.id(), current, outcome)
+        return current != null
+                        && current.pending()
+                        && attempts.replace(outcome.id(), current, outcome)
                 ? Handlers.start(() -> record(vm, outcome))
                 : CompletableFuture.allOf();
     }
@@ -137,10 +148,13 @@ public final class SnapshotRecorder {
                 : commit(
                         input,
                         Optional.of(caller.auditEvent(input)),
-                        () -> records(owner.id()).noneMatch(stored -> stored.isReplacedBy(name, directory)));
+                        () ->
+                                records(owner.id())
+                                        .noneMatch(stored -> stored.isReplacedBy(name, directory)));
     }
 
-    private boolean commit(BackupPlanInput input, Optional<RequestAudited> audit, BooleanSupplier isVisible) {
+    private boolean commit(
+            BackupPlanInput input, Optional<RequestAudited> audit, BooleanSupplier isVisible) {
         try {
             Handlers.await(entities.request(Singletons.BACKUPS, input, audit));
         } catch (RuntimeException _) {
@@ -169,7 +183,8 @@ public final class SnapshotRecorder {
                                             .formatted(pending.node()));
                     var outcome =
                             attempts.getOrDefault(
-                                    pending.id(), earlierAttempts.getOrDefault(pending.id(), abandoned));
+                                    pending.id(),
+                                    earlierAttempts.getOrDefault(pending.id(), abandoned));
                     boolean isResponsible =
                             pending.node().equals(self)
                                     || (isLeader && !isReachable(pending.node()));

@@ -1,25 +1,25 @@
 package dev.belay.feature.backup;
 
-import dev.belay.model.WireName;
-import dev.belay.http.Handlers;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.ExceptionMapper;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.time.Instant;
@@ -50,7 +50,11 @@ record SnapshotResource(
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(3);
 
     /** A deleted VM whose backups or snapshots still exist. */
-    record DeletedVm(VmName vm, String vmId, @WireName("deleted") Instant deletedAt, List<String> directories) {}
+    record DeletedVm(
+            VmName vm,
+            String vmId,
+            @WireName("deleted") Instant deletedAt,
+            List<String> directories) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -84,7 +88,10 @@ record SnapshotResource(
     private BackupOwner awaitOwner(VmName vm) {
         if (!Handlers.pollUntil(
                 CATCH_UP_TIMEOUT,
-                () -> owners.findByName(vm).filter(owner -> owner.deletedAt().isEmpty()).isPresent())) {
+                () ->
+                        owners.findByName(vm)
+                                .filter(owner -> owner.deletedAt().isEmpty())
+                                .isPresent())) {
             throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
         }
         return owners.findByName(vm).orElseThrow();
@@ -98,7 +105,8 @@ record SnapshotResource(
         var views = catalog.list(findOwner(VmResource.parseName(name), query));
         return api.respondWith(
                 views.stream()
-                        .filter(backup -> includeUnusable || backup.state() == BackupCatalog.State.SAVED)
+                        .filter(backup ->
+                                includeUnusable || backup.state() == BackupCatalog.State.SAVED)
                         .toList());
     }
 
@@ -126,7 +134,11 @@ record SnapshotResource(
         var owner = findOwner(vm, query);
         var progress = take(owner, snapshotName);
         return api.tasks()
-                .trackAndRespond(request, "Snapshot %s of %s".formatted(snapshotName, vm), Optional.of(vm), progress);
+                .trackAndRespond(
+                        request,
+                        "Snapshot %s of %s".formatted(snapshotName, vm),
+                        Optional.of(vm),
+                        progress);
     }
 
     Source<ProgressLine, ?> take(BackupOwner owner, String snapshotName) {
@@ -159,13 +171,18 @@ record SnapshotResource(
                     "VM '%s' already has a snapshot '%s'.".formatted(vm, snapshotName),
                     "Choose another name, or remove it: " + removeCommand);
         }
-        if (nonFailed.stream().filter(BackupCatalog.BackupView::snapshot).count() >= MAX_SNAPSHOTS) {
+        if (nonFailed.stream().filter(BackupCatalog.BackupView::snapshot).count()
+                >= MAX_SNAPSHOTS) {
             throw conflict(
                     "A VM can have at most %d snapshots.".formatted(MAX_SNAPSHOTS),
                     "Remove one: " + removeCommand);
         }
         return recorder.take(
-                owner, snapshotName, () -> backupResource.start(vm, targetDirectory, 0, BackupOptions.ofSnapshot(snapshotName)));
+                owner,
+                snapshotName,
+                () ->
+                        backupResource.start(
+                                vm, targetDirectory, 0, BackupOptions.ofSnapshot(snapshotName)));
     }
 
     private HttpResponse remove(String name, HttpRequest request) {
@@ -180,7 +197,8 @@ record SnapshotResource(
             BackupResource.requireAccessToAllVms(caller);
         }
         if (!api.reader().isCurrent()
-                || BackupParametersFactory.directoriesInUse(api.reader()).contains(backup.directory())) {
+                || BackupParametersFactory.directoriesInUse(api.reader())
+                        .contains(backup.directory())) {
             throw conflict(
                     "A VM may still have to start from '%s'.".formatted(backup.name()),
                     "Start the reverted or cloned VM once, and try again.");
@@ -246,6 +264,7 @@ record SnapshotResource(
     }
 
     static ProblemException conflict(String cause, String remedy) {
-        return new ProblemException(Problem.Code.CONFLICT, cause + VmResource.NOTHING_CHANGED, remedy);
+        return new ProblemException(
+                Problem.Code.CONFLICT, cause + VmResource.NOTHING_CHANGED, remedy);
     }
 }

@@ -32,7 +32,8 @@ public final class DrillFeature {
                         runner,
                         Clock.systemUTC());
         node.statusSources()
-                .addConcernSource(() -> runner.serversInDrill().stream().map(Concern::drillInProgress).toList());
+                .addConcernSource(() ->
+                        runner.serversInDrill().stream().map(Concern::drillInProgress).toList());
         return new Feature(
                 api -> resources(api, runner),
                 new PeriodicTask("drills", "monitor drills", runner::poll),

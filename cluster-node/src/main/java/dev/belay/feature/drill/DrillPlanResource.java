@@ -1,21 +1,21 @@
 package dev.belay.feature.drill;
 
-import dev.belay.model.WireName;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.decision.drill.plan.DrillPlanInput;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.Amounts;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -56,14 +56,19 @@ public record DrillPlanResource(ApiContext api) implements Resource {
                                             drill.server(),
                                             drill.at(),
                                             drill.verdict(),
-                                            caller.permissions().isForAllVms() ? drill.result() : ""))
+                                            caller.permissions().isForAllVms()
+                                                    ? drill.result()
+                                                    : ""))
                             .toList());
         }
     }
 
     /** The most recent drill on a server. */
     public record PastDrill(
-            ServerName server, Instant at, @WireName("course") DrillPlan.Verdict verdict, String result) {}
+            ServerName server,
+            Instant at,
+            @WireName("course") DrillPlan.Verdict verdict,
+            String result) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -92,11 +97,17 @@ public record DrillPlanResource(ApiContext api) implements Resource {
                                                     "at",
                                                     Amounts.MAX_TIME_ZONE_LENGTH,
                                                     expectedFormat,
-                                                    text -> text.matches(Amounts.TIME_OF_DAY_REGEX)),
+                                                    text ->
+                                                            text.matches(
+                                                                    Amounts.TIME_OF_DAY_REGEX)),
                                             expectedFormat);
                             return new TimeOfDay(
-                                    timeText.isEmpty() ? 0 : Integer.parseInt(timeText.split(":", -1)[0]),
-                                    timeText.isEmpty() ? 0 : Integer.parseInt(timeText.split(":", -1)[1]),
+                                    timeText.isEmpty()
+                                            ? 0
+                                            : Integer.parseInt(timeText.split(":", -1)[0]),
+                                    timeText.isEmpty()
+                                            ? 0
+                                            : Integer.parseInt(timeText.split(":", -1)[1]),
                                     fields.text("zone", Amounts.MAX_TIME_ZONE_LENGTH).orElse("UTC"),
                                     fields.flag("switchOff", false));
                         });
@@ -108,7 +119,8 @@ public record DrillPlanResource(ApiContext api) implements Resource {
         return submit(request, "cancel monthly drills", Optional.empty());
     }
 
-    private HttpResponse submit(HttpRequest request, String description, Optional<TimeOfDay> schedule) {
+    private HttpResponse submit(
+            HttpRequest request, String description, Optional<TimeOfDay> schedule) {
         var caller = Caller.of(request);
         var command = new DrillPlanInput.PlanDrills(schedule);
         var plan =

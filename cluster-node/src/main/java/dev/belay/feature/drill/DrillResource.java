@@ -1,12 +1,12 @@
 package dev.belay.feature.drill;
 
 import dev.belay.feature.server.NodeLookup;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -25,7 +25,8 @@ record DrillResource(ApiContext api, DrillService drills) implements Resource {
     }
 
     private HttpResponse beginDrill(String name, HttpRequest request) {
-        boolean allowPowerOff = QueryParameters.of(request, POWER_OFF_PARAMETER).flag(POWER_OFF_PARAMETER, false);
+        boolean allowPowerOff =
+                QueryParameters.of(request, POWER_OFF_PARAMETER).flag(POWER_OFF_PARAMETER, false);
         var server = new NodeLookup(api.reader()).server(name).name();
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(

@@ -91,13 +91,19 @@ public final class DrillRunner implements DrillService {
 
     @Override
     public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean allowPowerOff) {
-return Handlers.start(() -> {
-// Check the preconditions twice, because the cluster may change while the servers are being asked
-// for consent.
-var refusal = refusalReason(server, allowPowerOff).or(() -> askServersForConsent(server)).or(() -> refusalReason(server, allowPowerOff));
-return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(isolate(server));
-});
-}
+        return Handlers.start(() -> {
+            // Check the preconditions twice, because the cluster may change while the servers are
+            // being asked
+            // for consent.
+            var refusal =
+                    refusalReason(server, allowPowerOff)
+                            .or(() -> askServersForConsent(server))
+                            .or(() -> refusalReason(server, allowPowerOff));
+            return refusal.isPresent()
+                    ? Reply.conflict(refusal.get())
+                    : new Reply.Done<>(isolate(server));
+        });
+    }
 
     /**
      * Checks the drill's preconditions against this node's view of the cluster. Returns empty if
@@ -117,16 +123,16 @@ return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(is
      * Prepares the target server, and then checks that no other server is in a drill. The order of
      * these steps matters (see {@link DrillActor}). Unreachable servers are skipped: a server that
      * never joined cannot be in a drill, and a failed server already violates the preconditions.
+     *
      * @return the reason for the first refusal, or empty if all servers consent
      */
     private Optional<String> askServersForConsent(ServerName server) {
         var firstRefusal = askForConsent(server, DrillActor.Prepare::new);
         for (var node : reader.nodes()) {
-            if (node.role().equals("server")
-                    && node.reachable()
-                    && !node.name().equals(server)) {
+            if (node.role().equals("server") && node.reachable() && !node.name().equals(server)) {
                 firstRefusal =
-                        firstRefusal.or(() -> askForConsent(node.name(), DrillActor.CheckIdle::new));
+                        firstRefusal.or(
+                                () -> askForConsent(node.name(), DrillActor.CheckIdle::new));
             }
         }
         return firstRefusal;
@@ -134,8 +140,12 @@ return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(is
 
     private Optional<String> askForConsent(
             ServerName server, Function<ActorRef<Consent>, DrillActor.Message> messageFactory) {
-try { return Handlers.await(drillActors.ask(server, messageFactory)).refusal(); } catch (RuntimeException _) { return Optional.of(server + " is not responding"); }
-}
+        try {
+            return Handlers.await(drillActors.ask(server, messageFactory)).refusal();
+        } catch (RuntimeException _) {
+            return Optional.of(server + " is not responding");
+        }
+    }
 
     private Drill isolate(ServerName server) {
         var cluster = ClusterObserver.observe(reader);
@@ -161,7 +171,8 @@ try { return Handlers.await(drillActors.ask(server, messageFactory)).refusal(); 
                             .update(
                                     ClusterObserver.observe(reader),
                                     tracked.hasElapsed(DrillActor.ISOLATION_DURATION),
-                                    tracked.hasElapsed(DrillActor.ISOLATION_DURATION.plus(REJOIN_TIMEOUT)));
+                                    tracked.hasElapsed(
+                                            DrillActor.ISOLATION_DURATION.plus(REJOIN_TIMEOUT)));
             if (drill.stage() != tracked.drill().stage()) {
                 LOG.info("drill on {}: {}", server, drill.summary());
             }

@@ -66,7 +66,8 @@ final class DrillScheduler {
 
     void poll() throws InterruptedException {
         for (var drill : runner.finishedDrills()) {
-            if (!drill.startedAt().equals(lastRecordedStart.get(drill.server())) && tryRecordResult(drill)) {
+            if (!drill.startedAt().equals(lastRecordedStart.get(drill.server()))
+                    && tryRecordResult(drill)) {
                 lastRecordedStart.put(drill.server(), drill.startedAt());
             }
         }
@@ -75,7 +76,9 @@ final class DrillScheduler {
             return;
         }
         var cluster = ClusterObserver.observe(reader);
-        var dueServer = DrillSchedule.serverToIsolate(plan, cluster, isClusterUpgrading.getAsBoolean(), self, clock.instant());
+        var dueServer =
+                DrillSchedule.serverToIsolate(
+                        plan, cluster, isClusterUpgrading.getAsBoolean(), self, clock.instant());
         if (dueServer.isPresent()) {
             beginDrill(dueServer.get(), plan, cluster);
         }
@@ -83,8 +86,10 @@ final class DrillScheduler {
 
     private void beginDrill(ServerName server, DrillPlan plan, ObservedCluster cluster)
             throws InterruptedException {
-        boolean allowPowerOff = plan.schedule().filter(DrillPlan.TimeOfDay::allowPowerOff).isPresent();
-        if (runner.refusalReason(server, allowPowerOff).isPresent() && plan.canPostpone(clock.instant())) {
+        boolean allowPowerOff =
+                plan.schedule().filter(DrillPlan.TimeOfDay::allowPowerOff).isPresent();
+        if (runner.refusalReason(server, allowPowerOff).isPresent()
+                && plan.canPostpone(clock.instant())) {
             return;
         }
         var servers =
@@ -97,9 +102,12 @@ final class DrillScheduler {
             return;
         }
         var startReply = awaitReply(runner.beginDrill(server, allowPowerOff));
-        if (startReply.isPresent() && startReply.get() instanceof Reply.Refused<Drill>(var _, var reason)) {
+        if (startReply.isPresent()
+                && startReply.get() instanceof Reply.Refused<Drill>(var _, var reason)) {
             LOG.warn("scheduled drill on {} skipped: {}", server, reason);
-            var _ = tryCommit(new DrillPlanInput.RecordDrillResult(server, Verdict.REFUSED, reason));
+            var _ =
+                    tryCommit(
+                            new DrillPlanInput.RecordDrillResult(server, Verdict.REFUSED, reason));
         }
     }
 
@@ -120,7 +128,8 @@ final class DrillScheduler {
     }
 
     /** Returns the reply, or empty on failure or timeout. */
-    private static <T> Optional<T> awaitReply(CompletionStage<T> reply) throws InterruptedException {
+    private static <T> Optional<T> awaitReply(CompletionStage<T> reply)
+            throws InterruptedException {
         try {
             return Optional.of(
                     reply.toCompletableFuture().get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));

@@ -11,8 +11,9 @@ public interface DrillService {
     /**
      * Isolates a server from all other nodes for a limited time. The request is refused if the
      * isolation would leave a VM down.
+     *
      * @param allowPowerOff whether the cluster may power off the isolated server through its fence
-     * agent
+     *     agent
      */
     CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean allowPowerOff);
 

@@ -1,10 +1,10 @@
 package dev.belay.feature.drill;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.drill.Drill;
 import dev.belay.decision.status.VmForecast;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.server.DrillActor;
 import java.time.Duration;
 import java.time.Instant;
@@ -14,6 +14,7 @@ import java.util.Optional;
 /**
  * A failover drill as the API shows it. A drill temporarily isolates a server, and compares each
  * VM's forecast with the measured outcome.
+ *
  * @param stage empty if this node has started no drill on the server
  * @param matchedForecast empty until the drill has finished
  * @param secondsLeft present only while the server is isolated (stage {@code CUT})
@@ -26,7 +27,8 @@ public record DrillView(
         @WireName("sentence") String summary,
         Optional<Long> secondsLeft,
         List<VmResultView> vms) {
-    public record VmResultView(VmName vm, VmForecast forecast, Optional<Drill.Measurement> measured) {}
+    public record VmResultView(
+            VmName vm, VmForecast forecast, Optional<Drill.Measurement> measured) {}
 
     static DrillView of(Drill drill) {
         return new DrillView(
@@ -40,13 +42,18 @@ public record DrillView(
                                         0,
                                         Duration.between(
                                                         Instant.now(),
-                                                        drill.startedAt().plus(DrillActor.ISOLATION_DURATION))
+                                                        drill.startedAt()
+                                                                .plus(
+                                                                        DrillActor
+                                                                                .ISOLATION_DURATION))
                                                 .toSeconds()))
                         .filter(_ -> drill.stage() == Drill.Stage.CUT),
                 drill.vmResults().stream()
                         .map(result ->
                                 new VmResultView(
-                                        result.forecast().vm(), result.forecast(), result.measurement()))
+                                        result.forecast().vm(),
+                                        result.forecast(),
+                                        result.measurement()))
                         .toList());
     }
 

@@ -1,21 +1,21 @@
 package dev.belay.feature.encryption;
 
-import dev.belay.model.WireName;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
+import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionState.NodeKey;
-import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -31,12 +31,17 @@ record EncryptionResource(ApiContext api) implements Resource {
 
     /**
      * The encryption state as the API shows it.
+     *
      * @param plaintextClosed whether unencrypted traffic is rejected
      */
-    record EncryptionView(@WireName("wanted") boolean enabled, @WireName("closed") boolean plaintextClosed, List<NodeEncryptionView> nodes) {}
+    record EncryptionView(
+            @WireName("wanted") boolean enabled,
+            @WireName("closed") boolean plaintextClosed,
+            List<NodeEncryptionView> nodes) {}
 
     /**
      * One node's encryption state.
+     *
      * @param key the node's public key; empty until the node publishes it
      */
     record NodeEncryptionView(
@@ -141,7 +146,8 @@ record EncryptionResource(ApiContext api) implements Resource {
                                         .request(
                                                 Singletons.ENCRYPTION,
                                                 command,
-                                                Optional.of(Caller.of(request).auditEvent(command))),
+                                                Optional.of(
+                                                        Caller.of(request).auditEvent(command))),
                                 ReplyAwaiter.asConflict("Nothing was changed."));
         return Responses.json(200, view(state));
     }

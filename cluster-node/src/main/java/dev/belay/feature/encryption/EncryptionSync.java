@@ -5,8 +5,8 @@ import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
@@ -48,7 +48,8 @@ final class EncryptionSync {
     private final RaftJournal journal;
     private final Tunnel tunnel;
     private final boolean isEnabledInSettings;
-    private final RemovedPeers removedPeers = new RemovedPeers(); // Accessed only by the polling thread.
+    private final RemovedPeers removedPeers =
+            new RemovedPeers(); // Accessed only by the polling thread.
 
     EncryptionSync(NodeContext node, Tunnel tunnel) {
         this.entities = node.entities();
@@ -68,7 +69,9 @@ final class EncryptionSync {
         }
         if (state.version() == 0) {
             // Encryption has never been requested, so do not set up a tunnel yet.
-            if (tunnel.isFoundingEncryptedCluster() || (isEnabledInSettings && journal.version() >= CONTAINER_MIN_CLUSTER_VERSION)) {
+            if (tunnel.isFoundingEncryptedCluster()
+                    || (isEnabledInSettings
+                            && journal.version() >= CONTAINER_MIN_CLUSTER_VERSION)) {
                 submit(new EncryptionInput.EnableByDefault());
             }
             return;

@@ -22,9 +22,10 @@ final class RemovedPeers {
 
     /**
      * Advances the grace period. The caller must invoke this method once per second.
+     *
      * @param removed the tunnel peers that are no longer members
      * @param voters returns the current Raft voters, or empty if no quorum confirms them; called
-     * only if {@code removed} is not empty
+     *     only if {@code removed} is not empty
      * @return the removed nodes to keep as peers
      */
     Set<ServerName> poll(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
@@ -33,7 +34,8 @@ final class RemovedPeers {
                         && voters.get()
                                 .filter(voterNames ->
                                         removed.stream()
-                                                .noneMatch(node -> voterNames.contains(node.value())))
+                                                .noneMatch(
+                                                        node -> voterNames.contains(node.value())))
                                 .isPresent();
         elapsedPolls = noLongerVoting && removed.equals(previouslyRemoved) ? elapsedPolls + 1 : 0;
         previouslyRemoved = removed;

@@ -13,8 +13,9 @@ import java.util.stream.Stream;
  * Prevents server-side request forgery by restricting the addresses from which a node may download.
  * Services on the nodes and on link-local addresses often trust a client because of its address,
  * and a user-supplied URL must not exploit that trust.
+ *
  * @param nodeAddresses the addresses of this machine and the other nodes. All their ports are
- * forbidden, because replication uses ephemeral ports.
+ *     forbidden, because replication uses ephemeral ports.
  * @param apiEndpoints the nodes' advertised API endpoints, which may be on a proxy
  */
 record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> apiEndpoints) {

@@ -42,8 +42,9 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
 
     /**
      * Returns a successful response, which the caller must close. This method blocks.
+     *
      * @param allowLocal exempts the address and port of {@code url} from the policy; redirects to
-     * any other address or port are still checked
+     *     any other address or port are still checked
      */
     PinnedHttpClient.Response open(URI url, boolean allowLocal)
             throws IOException, InterruptedException {
@@ -72,7 +73,8 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         throw new IOException("it redirects more than %d times".formatted(MAX_REDIRECTS));
     }
 
-    private static URI redirectLocation(URI from, PinnedHttpClient.Response response) throws IOException {
+    private static URI redirectLocation(URI from, PinnedHttpClient.Response response)
+            throws IOException {
         if (response.status() / 100 != 3 || response.location().isEmpty()) {
             throw new IOException("the web server answered with HTTP status " + response.status());
         }
@@ -113,7 +115,8 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
                     .ifPresent(api ->
                             addressesOf(api.getHost())
                                     .forEach(address ->
-                                            apiEndpoints.add(new InetSocketAddress(address, port(api)))));
+                                            apiEndpoints.add(
+                                                    new InetSocketAddress(address, port(api)))));
         }
         return new DownloadPolicy(addresses, apiEndpoints);
     }

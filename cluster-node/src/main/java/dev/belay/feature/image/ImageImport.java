@@ -1,12 +1,12 @@
 package dev.belay.feature.image;
 
-import dev.belay.http.Handlers;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
+import dev.belay.http.Handlers;
 import dev.belay.job.ImageJobs;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ClusterImage;
@@ -22,7 +22,8 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Copies a file into this server's image store, then records the image in the cluster log. */
 record ImageImport(NodeContext node) implements ImageResource.Importer {
     @Override
-    public CompletionStage<Reply<Source<ProgressLine, ?>>> add(String name, String file, RequestAudited audit) {
+    public CompletionStage<Reply<Source<ProgressLine, ?>>> add(
+            String name, String file, RequestAudited audit) {
         var refusal = node.reader().versionRefusal(ImageFeature.MIN_CLUSTER_VERSION);
         var images = node.hypervisor().map(ServerInspector::images).orElse(null);
         if (refusal.isPresent() || !(images instanceof ImageJobs jobs)) {
@@ -47,7 +48,13 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
      * method blocks.
      */
     private Optional<String> recordImage(ClusterImage image, RequestAudited audit) {
-        var auditWithCurrentTime = new RequestAudited(Instant.now(), audit.principal(), audit.clientAddress(), audit.authMethod(), audit.requestType());
+        var auditWithCurrentTime =
+                new RequestAudited(
+                        Instant.now(),
+                        audit.principal(),
+                        audit.clientAddress(),
+                        audit.authMethod(),
+                        audit.requestType());
         try {
             var reply =
                     node.entities()

@@ -1,16 +1,16 @@
 package dev.belay.feature.image;
 
-import dev.belay.http.Handlers;
 import dev.belay.backup.Checksum;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.Reply;
-import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.TaskRegistry;
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -26,6 +26,7 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
 /**
  * Downloads, receives or verifies an image file, and then passes it to the importer, which adds the
  * image to the cluster.
+ *
  * @param transfers empty on a witness (a node that only votes and stores no images)
  */
 record ImageIngestion(
@@ -37,7 +38,11 @@ record ImageIngestion(
      * consumed.
      */
     Source<ProgressLine, ?> downloadAndAdd(
-            String name, ImageDownload download, URI url, boolean allowLocal, RequestAudited audit) {
+            String name,
+            ImageDownload download,
+            URI url,
+            boolean allowLocal,
+            RequestAudited audit) {
         var transfer = requireTransfer();
         var file = transfer.reserve(name);
         var downloadProgress =
@@ -55,7 +60,8 @@ record ImageIngestion(
                                                         bytesDone, Math.max(0, response.length())));
                             }
                         });
-        return releaseOnTermination(TaskRegistry.chain(downloadProgress, _ -> add(name, file, audit)), file);
+        return releaseOnTermination(
+                TaskRegistry.chain(downloadProgress, _ -> add(name, file, audit)), file);
     }
 
     /** Verifies and adds a file that is already on this server, and returns a progress stream. */
@@ -73,11 +79,16 @@ record ImageIngestion(
                             var progressListener =
                                     Checksum.cumulativeProgress(
                                             Files.size(file),
-                                            readProgress -> progress.reportBytes(readProgress.done(), readProgress.total()));
+                                            readProgress ->
+                                                    progress.reportBytes(
+                                                            readProgress.done(),
+                                                            readProgress.total()));
                             expectedChecksum.verify(Checksum.of(file, progressListener).sha256());
                         });
         return releaseOnTermination(
-                TaskRegistry.chain(verifyProgress, _ -> progressOrThrow(Handlers.await(importer.add(name, path, audit)))),
+                TaskRegistry.chain(
+                        verifyProgress,
+                        _ -> progressOrThrow(Handlers.await(importer.add(name, path, audit)))),
                 reservedPath);
     }
 
@@ -145,12 +156,15 @@ record ImageIngestion(
     }
 
     private Source<ProgressLine, ?> add(String name, Path file, RequestAudited audit) {
-        return progressOrThrow(hideTemporaryPath(Handlers.await(importer.add(name, file.toString(), audit)), file));
+        return progressOrThrow(
+                hideTemporaryPath(
+                        Handlers.await(importer.add(name, file.toString(), audit)), file));
     }
 
     static Source<ProgressLine, ?> progressOrThrow(Reply<Source<ProgressLine, ?>> startReply) {
         return ReplyAwaiter.getOrThrow(
-                startReply, ReplyAwaiter.asConflict(" Nothing was changed.", "Fix the problem and try again."));
+                startReply,
+                ReplyAwaiter.asConflict(" Nothing was changed.", "Fix the problem and try again."));
     }
 
     private Source<ProgressLine, ?> releaseOnTermination(Source<ProgressLine, ?> lines, Path file) {

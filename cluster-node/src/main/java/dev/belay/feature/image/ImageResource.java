@@ -1,7 +1,5 @@
 package dev.belay.feature.image;
 
-import dev.belay.model.WireName;
-import dev.belay.http.Handlers;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.access.Role;
@@ -9,22 +7,24 @@ import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.ImageUsers;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Handlers;
 import dev.belay.http.HttpApi;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.http.TaskRegistry;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.server.ServerQueryHandler;
 import dev.belay.tls.ClientTls;
 import java.net.InetAddress;
@@ -51,11 +51,13 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     /** Creates a cluster image from a file on this server. */
     public interface Importer {
         /** Starts an import. The stream reports progress, and closing it cancels the import. */
-        CompletionStage<Reply<Source<ProgressLine, ?>>> add(String name, String file, RequestAudited audit);
+        CompletionStage<Reply<Source<ProgressLine, ?>>> add(
+                String name, String file, RequestAudited audit);
     }
 
     /**
      * An image as the API shows it.
+     *
      * @param bytes the space that the image occupies on each server
      * @param servers the responding servers that have a complete copy
      * @param vms the VMs that use the image; includes only VMs that the caller may access
@@ -98,24 +100,33 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
             Map<ServerName, Map<String, String>> problemsByServer,
             Predicate<VmName> canAccess) {
         var servers =
-                problemsByServer.keySet().stream().sorted(Comparator.comparing(ServerName::value)).toList();
+                problemsByServer.keySet().stream()
+                        .sorted(Comparator.comparing(ServerName::value))
+                        .toList();
         return new ImageView(
                 image.name(),
                 image.iso(),
                 image.sizeMiB(),
                 image.bytes(),
                 image.checksum(),
-                servers.stream().filter(server -> missingReason(problemsByServer, server, image).isEmpty()).toList(),
+                servers.stream()
+                        .filter(server -> missingReason(problemsByServer, server, image).isEmpty())
+                        .toList(),
                 servers.stream()
                         .filter(server -> !missingReason(problemsByServer, server, image).isEmpty())
-                        .map(server -> new MissingCopy(server, missingReason(problemsByServer, server, image)))
+                        .map(server ->
+                                new MissingCopy(
+                                        server, missingReason(problemsByServer, server, image)))
                         .toList(),
                 ImageUsers.of(image, api.reader().vms()).stream().filter(canAccess).toList());
     }
 
     private static String missingReason(
-            Map<ServerName, Map<String, String>> problemsByServer, ServerName server, ClusterImage image) {
-        return problemsByServer.getOrDefault(server, Map.of())
+            Map<ServerName, Map<String, String>> problemsByServer,
+            ServerName server,
+            ClusterImage image) {
+        return problemsByServer
+                .getOrDefault(server, Map.of())
                 .getOrDefault(image.reference(), "not transferred yet");
     }
 
@@ -143,9 +154,13 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         validateName(name);
         Source<ProgressLine, ?> progress =
                 expectedChecksum.sha256().isPresent()
-                        ? new ImageIngestion(importer, transfers, expectedChecksum).verifyAndAdd(name, file, audit)
-                        : ImageIngestion.progressOrThrow(api.replyAwaiter().awaitWithTimeout(importer.add(name, file, audit)));
-        return api.tasks().trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
+                        ? new ImageIngestion(importer, transfers, expectedChecksum)
+                                .verifyAndAdd(name, file, audit)
+                        : ImageIngestion.progressOrThrow(
+                                api.replyAwaiter()
+                                        .awaitWithTimeout(importer.add(name, file, audit)));
+        return api.tasks()
+                .trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
     }
 
     private HttpResponse download(String name, QueryParameters query, HttpRequest request) {
@@ -166,7 +181,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         var expectedChecksum = ExpectedChecksum.of(query);
         var download =
                 new ImageDownload(
-                        new PinnedHttpClient(TaskRegistry.materializer(request), ClientTls::systemDefault),
+                        new PinnedHttpClient(
+                                TaskRegistry.materializer(request), ClientTls::systemDefault),
                         InetAddress::getAllByName,
                         api.reader().nodes());
         var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
@@ -184,8 +200,11 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         var expectedChecksum = ExpectedChecksum.of(QueryParameters.of(request, "sha256"));
         var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
         validateName(name);
-        var progress = new ImageIngestion(importer, transfers, expectedChecksum).receiveAndAdd(name, request, audit);
-        return api.tasks().trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
+        var progress =
+                new ImageIngestion(importer, transfers, expectedChecksum)
+                        .receiveAndAdd(name, request, audit);
+        return api.tasks()
+                .trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
     }
 
     private void validateName(String name) {
@@ -210,7 +229,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         }
         var problemsByServer = queryImageProblems();
         if (problemsByServer.keySet().stream()
-                .anyMatch(server -> missingReason(problemsByServer, server, existing.get()).isEmpty())) {
+                .anyMatch(server ->
+                        missingReason(problemsByServer, server, existing.get()).isEmpty())) {
             throw new ProblemException(
                     Code.CONFLICT,
                     "Image '%s' already exists. Nothing was changed.".formatted(name),
@@ -245,7 +265,11 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 PATH,
                                 "Retrying is safe: if the image was removed, the retry fails with 'image-not-found'",
                                 true),
-                        api.entities().request(Singletons.IMAGES, command, Optional.of(caller.auditEvent(command))),
+                        api.entities()
+                                .request(
+                                        Singletons.IMAGES,
+                                        command,
+                                        Optional.of(caller.auditEvent(command))),
                         refusal -> toProblem(name, refusal));
         return undoRemovalIfInUse(image, caller);
     }
@@ -265,7 +289,11 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 PATH,
                                 "Retrying is safe: the image is kept as long as a VM uses it",
                                 true),
-                        api.entities().request(Singletons.IMAGES, command, Optional.of(caller.auditEvent(command))),
+                        api.entities()
+                                .request(
+                                        Singletons.IMAGES,
+                                        command,
+                                        Optional.of(caller.auditEvent(command))),
                         refusal -> toProblem(name, refusal));
         throw inUse(name, dependentVms);
     }
@@ -297,7 +325,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     private static ProblemException notFound(String name) {
         return new ProblemException(
                 Code.IMAGE_NOT_FOUND,
-                "Image '%s' not found. Nothing was changed.".formatted(QueryParameters.toDisplayText(name)),
+                "Image '%s' not found. Nothing was changed."
+                        .formatted(QueryParameters.toDisplayText(name)),
                 LIST_IMAGES_HINT);
     }
 
@@ -311,7 +340,6 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         }
         var replies = Handlers.await(api.servers().askAll(ServerQueryHandler.ListImages::new));
         return replies.entrySet().stream()
-                .collect(
-                        Collectors.toMap(Map.Entry::getKey, reply -> reply.getValue().problems()));
+                .collect(Collectors.toMap(Map.Entry::getKey, reply -> reply.getValue().problems()));
     }
 }

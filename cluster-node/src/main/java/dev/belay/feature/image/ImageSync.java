@@ -48,7 +48,8 @@ final class ImageSync {
         }
         try {
             for (var image :
-                    store.reconcile(node.reader().state(Singletons.IMAGES).all(), this::filesUsedByVms)) {
+                    store.reconcile(
+                            node.reader().state(Singletons.IMAGES).all(), this::filesUsedByVms)) {
                 fetch(image);
             }
         } catch (IOException e) {
@@ -74,7 +75,9 @@ final class ImageSync {
             try {
                 var reply =
                         node.servers()
-                                .open(server, replyTo -> new ServerQueryHandler.OpenImage(image, replyTo))
+                                .open(
+                                        server,
+                                        replyTo -> new ServerQueryHandler.OpenImage(image, replyTo))
                                 .toCompletableFuture()
                                 .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
                 if (reply instanceof Reply.Done<GuestStreams>(var stream)) {

@@ -83,6 +83,7 @@ public final class ImageTransfer {
 
     /**
      * Copies the stream to the file, and verifies its length and checksum.
+     *
      * @param length negative if unknown
      * @param progress receives the number of bytes copied so far
      */

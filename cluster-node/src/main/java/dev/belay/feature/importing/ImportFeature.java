@@ -2,9 +2,9 @@ package dev.belay.feature.importing;
 
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
-import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.PeriodicTask;
 import java.util.List;
@@ -28,6 +28,7 @@ public final class ImportFeature {
 
     /**
      * Returns the HTTP resources.
+     *
      * @param staging empty on a witness (a node that only votes and runs no VMs)
      */
     public static List<Resource> resources(ApiContext api, Optional<ImportStagingArea> staging) {
@@ -41,7 +42,10 @@ public final class ImportFeature {
             staging.sweep(
                     () ->
                             node.reader().vms().stream()
-                                    .map(vm -> vm.vm().diskHistory().withoutUnneededImages(vm.vm().spec()))
+                                    .map(vm ->
+                                            vm.vm()
+                                                    .diskHistory()
+                                                    .withoutUnneededImages(vm.vm().spec()))
                                     .flatMap(VmSpec::files)
                                     .toList(),
                     System.nanoTime());

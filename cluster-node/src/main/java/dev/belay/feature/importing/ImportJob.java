@@ -1,15 +1,15 @@
 package dev.belay.feature.importing;
 
 import dev.belay.feature.vm.VmCreator;
-import dev.belay.importer.ImportException;
-import dev.belay.importer.disk.ImportPlan;
-import dev.belay.importer.disk.ImportMonitor;
-import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
+import dev.belay.importer.ImportException;
+import dev.belay.importer.disk.ImportMonitor;
+import dev.belay.importer.disk.ImportPlan;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.input.FieldReader;
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import dev.belay.os.Directories;
 import dev.belay.os.Failures;
 import java.io.IOException;
@@ -47,7 +47,8 @@ final class ImportJob {
     /** How many VMs the cluster has been asked to create. */
     private int requestedVmCount;
 
-    private ImportJob(CompletableFuture<ImportPlan> plan, ImportStagingArea staging, VmCreator creator) {
+    private ImportJob(
+            CompletableFuture<ImportPlan> plan, ImportStagingArea staging, VmCreator creator) {
         this.pendingPlan = plan.copy();
         this.staging = staging;
         this.creator = creator;
@@ -96,7 +97,8 @@ final class ImportJob {
                             Stream.concat(plan.warnings(vm).stream(), warnings.get(i).stream())
                                     .toList()));
         }
-        progressJob.send(ProgressLine.succeeded(Map.of("server", staging.server().value(), "vms", vms)));
+        progressJob.send(
+                ProgressLine.succeeded(Map.of("server", staging.server().value(), "vms", vms)));
     }
 
     private void onFailure(Throwable failure) {

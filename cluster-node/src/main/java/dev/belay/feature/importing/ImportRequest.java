@@ -1,7 +1,7 @@
 package dev.belay.feature.importing;
 
-import dev.belay.importer.ImportOptions;
 import dev.belay.http.RequestBody;
+import dev.belay.importer.ImportOptions;
 import dev.belay.input.EnumChoice;
 import dev.belay.input.FieldReader;
 import java.nio.file.Path;
@@ -13,6 +13,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
  * The body of {@code POST /imports}, which imports VMs from another hypervisor.
+ *
  * @param path the location of the exported VMs on this server
  * @param disks maps disk IDs in the export to disk files
  */
@@ -26,11 +27,16 @@ record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) 
     }
 
     private static ImportRequest read(FieldReader fields) {
-        var expectedFormat = "the absolute path of an export on the server that receives the request";
+        var expectedFormat =
+                "the absolute path of an export on the server that receives the request";
         var path =
                 fields.required(
                         "path",
-                        fields.text("path", MAX_TEXT_LENGTH, expectedFormat, text -> text.startsWith("/")),
+                        fields.text(
+                                "path",
+                                MAX_TEXT_LENGTH,
+                                expectedFormat,
+                                text -> text.startsWith("/")),
                         expectedFormat);
         var options =
                 new ImportOptions(
@@ -47,7 +53,9 @@ record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) 
                         "expected [ID=]PATH with an absolute path, but got '%s'"
                                 .formatted(FieldReader.toDisplayText(disk)));
             } else if (disks.put(id, Path.of(disk.substring(pathStart))) != null) {
-                fields.addError("disks", "disk '%s' is given twice".formatted(FieldReader.toDisplayText(id)));
+                fields.addError(
+                        "disks",
+                        "disk '%s' is given twice".formatted(FieldReader.toDisplayText(id)));
             }
         }
         return new ImportRequest(Path.of(path), options, disks);
@@ -66,7 +74,8 @@ record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) 
                     }
                     fields.addError(
                             element.field(),
-                            "expected one line of at most %d characters".formatted(MAX_TEXT_LENGTH));
+                            "expected one line of at most %d characters"
+                                    .formatted(MAX_TEXT_LENGTH));
                     return Optional.empty();
                 });
     }

@@ -1,23 +1,23 @@
 package dev.belay.feature.importing;
 
-import dev.belay.http.Handlers;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.feature.vm.VmCreator;
-import dev.belay.importer.ImportException;
-import dev.belay.importer.disk.ImportPlan;
-import dev.belay.importer.disk.ImportStagingArea;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
+import dev.belay.importer.ImportException;
+import dev.belay.importer.disk.ImportPlan;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.input.FieldReader;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.Placement;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.InvalidPathException;
@@ -52,6 +52,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
 
     /**
      * An imported VM as the API shows it.
+     *
      * @param file the VM's specification, in the format of a specification file
      */
     record ImportedVm(JsonNode file, List<String> summary, List<String> warnings) {}
@@ -92,7 +93,10 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                     validate(loadedPlan, creator, stagingArea.server());
                     return loadedPlan;
                 });
-        var title = "Import " + FieldReader.toDisplayText(String.valueOf(importRequest.path().getFileName()));
+        var title =
+                "Import "
+                        + FieldReader.toDisplayText(
+                                String.valueOf(importRequest.path().getFileName()));
         // If validation fails quickly, the client gets an HTTP error. Otherwise the job waits for
         // the validation and reports any error in its progress stream.
         awaitBriefly(validatedPlan);
@@ -119,7 +123,9 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         var blockingErrors = plan.blockingErrors();
         if (!blockingErrors.isEmpty()) {
             throw invalidSource(
-                    blockingErrors.stream().map(Throwable::getMessage).collect(Collectors.joining(" ")),
+                    blockingErrors.stream()
+                            .map(Throwable::getMessage)
+                            .collect(Collectors.joining(" ")),
                     blockingErrors.getFirst().remedy());
         }
         if (plan.vms().stream().anyMatch(vm -> vm.sourceDisks().isEmpty())) {
@@ -142,7 +148,9 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         try {
             creator.check(
                     plan.vms().stream()
-                            .map(vm -> ImportedSpecJson.validate(plan.withEmptyDisks(vm)).withPlacement(onlyThisServer))
+                            .map(vm ->
+                                    ImportedSpecJson.validate(plan.withEmptyDisks(vm))
+                                            .withPlacement(onlyThisServer))
                             .toList());
         } catch (ProblemException e) {
             if (e.problem().code() == Problem.Code.NO_SERVER_FITS) {
@@ -178,7 +186,8 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
     }
 
     /** Reads the source on a dedicated thread, because its storage may hang. */
-    private static CompletableFuture<ImportPlan> readPlanAsync(ImportStagingArea stagingArea, ImportRequest importRequest) {
+    private static CompletableFuture<ImportPlan> readPlanAsync(
+            ImportStagingArea stagingArea, ImportRequest importRequest) {
         if (!READER_PERMITS.tryAcquire()) {
             throw conflict(
                     "This server is still reading other sources.",
@@ -190,7 +199,11 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                 .name("import-read")
                 .start(() -> {
                     try {
-                        plan.complete(stagingArea.readPlan(importRequest.path(), importRequest.options(), importRequest.disks()));
+                        plan.complete(
+                                stagingArea.readPlan(
+                                        importRequest.path(),
+                                        importRequest.options(),
+                                        importRequest.disks()));
                     } catch (ImportException e) {
                         plan.completeExceptionally(
                                 invalidSource(String.valueOf(e.getMessage()), e.remedy()));
@@ -198,7 +211,9 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                         plan.completeExceptionally(
                                 invalidSource(
                                         "Cannot read the source: %s."
-                                                .formatted(FieldReader.toDisplayText(e.toString(), 300)),
+                                                .formatted(
+                                                        FieldReader.toDisplayText(
+                                                                e.toString(), 300)),
                                         "Check that the node can read all of its files."));
                     } catch (RuntimeException e) {
                         plan.completeExceptionally(e);

@@ -1,14 +1,14 @@
 package dev.belay.feature.membership;
 
-import dev.belay.http.Handlers;
-import dev.belay.http.Responses;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.BodyReader;
 import dev.belay.http.ExceptionMapper;
+import dev.belay.http.Handlers;
 import dev.belay.http.HttpServer;
-import dev.belay.http.ApiLimits;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestRateLimiter;
+import dev.belay.http.Responses;
 import dev.belay.tls.SelfSignedCertificate;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
@@ -35,7 +35,8 @@ public final class JoinPort {
 
     private final MembershipResource membership;
     private final Materializer materializer;
-    private final RequestRateLimiter rateLimiter = new RequestRateLimiter(RATE_LIMIT, System::nanoTime);
+    private final RequestRateLimiter rateLimiter =
+            new RequestRateLimiter(RATE_LIMIT, System::nanoTime);
     private final Handlers handlers = new Handlers();
 
     private JoinPort(MembershipResource membership, Materializer materializer) {
@@ -45,9 +46,10 @@ public final class JoinPort {
 
     /**
      * Opens the port and returns its number. The port is closed when the actor system shuts down.
+     *
      * @param certificate the TLS certificate, which protects join tokens from eavesdroppers. Each
-     * token includes the certificate's fingerprint, so that the joining machine can verify the
-     * certificate.
+     *     token includes the certificate's fingerprint, so that the joining machine can verify the
+     *     certificate.
      */
     public static CompletionStage<Integer> open(
             ActorSystem<?> system,
@@ -82,7 +84,8 @@ public final class JoinPort {
                     }
                     return handlers.submit(() -> membership.join(request.withEntity(body)));
                 })
-                .exceptionally(
-                        failure -> Responses.problem(ExceptionMapper.toProblem(failure, "join request"), PATH));
+                .exceptionally(failure ->
+                        Responses.problem(
+                                ExceptionMapper.toProblem(failure, "join request"), PATH));
     }
 }

@@ -26,6 +26,7 @@ public final class MembershipFeature {
 
     /**
      * Creates the feature.
+     *
      * @param restart exits this process immediately, so that it restarts with a changed voting role
      * @param leave exits this process without a restart, after the node has been removed
      */
@@ -42,14 +43,18 @@ public final class MembershipFeature {
                                         new PeriodicTask(
                                                 "membership",
                                                 "track cluster membership",
-                                                new MembershipSync(node, savedMembers, restart, leave)
+                                                new MembershipSync(
+                                                                node, savedMembers, restart, leave)
                                                         ::reconcile),
                                         new PeriodicTask(
-                                                "voters", "update the voting nodes", voterReconciler::reconcile)))
+                                                "voters",
+                                                "update the voting nodes",
+                                                voterReconciler::reconcile)))
                         .orElse(List.of()));
     }
 
-    public static List<Resource> resources(ApiContext api, MembershipResource.MembershipContext context) {
+    public static List<Resource> resources(
+            ApiContext api, MembershipResource.MembershipContext context) {
         return List.of(new MembershipResource(api, context));
     }
 

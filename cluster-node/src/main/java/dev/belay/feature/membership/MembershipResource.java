@@ -1,13 +1,12 @@
 package dev.belay.feature.membership;
 
-import dev.belay.model.WireName;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionEvent;
 import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionStateMachine;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MemberList.Member;
@@ -15,18 +14,19 @@ import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.membership.MembershipStateMachine;
 import dev.belay.entity.Reply;
 import dev.belay.feature.access.Secrets;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -48,24 +48,32 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
 
     /**
      * A token with which one node can join.
+     *
      * @param address the address of the node to contact
      */
     public record JoinTokenView(String token, String address, @WireName("end") Instant expiresAt) {}
 
     /**
      * The result of removing a node.
+     *
      * @param nodes the remaining nodes
      */
     public record RemovalView(ServerName name, List<ServerName> nodes) {}
 
     /**
      * The cluster state that a node receives when it joins.
+     *
      * @param encryption the encryption state, which includes the new node's key if encryption is
-     * enabled; empty if the cluster has never used encryption
+     *     enabled; empty if the cluster has never used encryption
      */
-    record JoinResponse(@WireName("changes") long membershipVersion, List<Member> nodes, Optional<EncryptionState> encryption) {
+    record JoinResponse(
+            @WireName("changes") long membershipVersion,
+            List<Member> nodes,
+            Optional<EncryptionState> encryption) {
         static JoinResponse of(
-                MemberList memberList, MembershipInput.Join command, Optional<EncryptionState> encryption) {
+                MemberList memberList,
+                MembershipInput.Join command,
+                Optional<EncryptionState> encryption) {
             return new JoinResponse(
                     memberList.version(),
                     memberList.nodes(),
@@ -87,8 +95,10 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                     state.keys().stream()
                             .filter(key ->
                                     memberList.node(key.node()).isPresent()
-                                            || (command.replacedNode().equals(Optional.of(key.node()))
-                                                    && !newNodeAddress.equals(Optional.of(key.address()))))
+                                            || (command.replacedNode()
+                                                            .equals(Optional.of(key.node()))
+                                                    && !newNodeAddress.equals(
+                                                            Optional.of(key.address()))))
                             .toList(),
                     state.pendingRenewals());
         }
@@ -96,8 +106,9 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
 
     /**
      * The membership information that this resource needs from the node.
+     *
      * @param isDynamic true if the cluster log stores the members, and false if the configuration
-     * lists them
+     *     lists them
      * @param removalRefusal returns why a node cannot be removed yet
      */
     public record MembershipContext(
@@ -122,7 +133,11 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         return Responses.json(
                 201,
                 new JoinTokenView(
-                        token + api.endpoint().joinPortFingerprint().map(fingerprint -> "." + fingerprint).orElse(""),
+                        token
+                                + api.endpoint()
+                                        .joinPortFingerprint()
+                                        .map(fingerprint -> "." + fingerprint)
+                                        .orElse(""),
                         localAddress(),
                         Instant.now().plus(MembershipStateMachine.TOKEN_LIFETIME)));
     }
@@ -186,7 +201,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
      * Adds the node. The response is sent only after the node's WireGuard key is registered,
      * because the other nodes need that key to accept the node's traffic.
      */
-    private HttpResponse join(MembershipInput.Join joinRequest, Optional<EncryptionInput.Admit> key) {
+    private HttpResponse join(
+            MembershipInput.Join joinRequest, Optional<EncryptionInput.Admit> key) {
         var encryption = api.state(Singletons.ENCRYPTION);
         if (encryption.enabled() && key.isEmpty()) {
             throw new ProblemException(
@@ -234,7 +250,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         if (key.isEmpty()) {
             // The new node will replay the whole cluster log. Send it the current encryption state,
             // so that it can ignore the obsolete states in the log.
-            return Optional.of(api.state(Singletons.ENCRYPTION)).filter(state -> state.version() > 0);
+            return Optional.of(api.state(Singletons.ENCRYPTION))
+                    .filter(state -> state.version() > 0);
         }
         return Optional.of(
                 api.replyAwaiter()
@@ -255,12 +272,19 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         var name =
                 fields.required(
                         "name",
-                        fields.text("name", MAX_NAME_LENGTH, nameFormat, MembershipResource::isValidName),
+                        fields.text(
+                                "name",
+                                MAX_NAME_LENGTH,
+                                nameFormat,
+                                MembershipResource::isValidName),
                         nameFormat);
-        var replacedNode = fields.text("insteadOf", MAX_NAME_LENGTH, nameFormat, MembershipResource::isValidName);
+        var replacedNode =
+                fields.text(
+                        "insteadOf", MAX_NAME_LENGTH, nameFormat, MembershipResource::isValidName);
         return new MembershipInput.Join(
                 Secrets.hash(
-                        fields.required("token", fields.text("token", MAX_TOKEN_LENGTH), "the token")),
+                        fields.required(
+                                "token", fields.text("token", MAX_TOKEN_LENGTH), "the token")),
                 new ServerName(name.isEmpty() ? "none" : name),
                 fields.flag("witness", false),
                 fields.required(
@@ -272,16 +296,21 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     }
 
     private MemberList submit(
-            Optional<Caller> caller, String description, MembershipInput command, String retryAdvice) {
+            Optional<Caller> caller,
+            String description,
+            MembershipInput command,
+            String retryAdvice) {
         return api.replyAwaiter()
                 .await(
-                        new ReplyAwaiter.RequestInfo(description, "/api/v1/servers", retryAdvice, true),
+                        new ReplyAwaiter.RequestInfo(
+                                description, "/api/v1/servers", retryAdvice, true),
                         context.isDynamic()
                                 ? api.entities()
                                         .request(
                                                 Singletons.MEMBERS,
                                                 command,
-                                                caller.map(requester -> requester.auditEvent(command)))
+                                                caller.map(
+                                                        requester -> requester.auditEvent(command)))
                                 : CompletableFuture.completedFuture(
                                         new Reply.Refused<>(
                                                 Reason.UNSUPPORTED,

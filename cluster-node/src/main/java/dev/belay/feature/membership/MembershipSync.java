@@ -2,8 +2,8 @@ package dev.belay.feature.membership;
 
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.config.NodeSettings;
 import dev.belay.config.SavedMembers;
 import dev.belay.decision.membership.MemberList;
@@ -57,6 +57,7 @@ final class MembershipSync {
 
     /**
      * Creates the task.
+     *
      * @param savedMembers the member list with which this process started
      * @param restart exits this process immediately, so that it restarts with a changed voting role
      * @param leave exits this process without a restart, after the node has been removed
@@ -99,7 +100,8 @@ final class MembershipSync {
             restart.run();
         } else if (hasLostVote()) {
             saveRaftId("");
-            if (savedMembers.nodes().stream().noneMatch(node -> node.name().equals(savedMembers.self()))) {
+            if (savedMembers.nodes().stream()
+                    .noneMatch(node -> node.name().equals(savedMembers.self()))) {
                 leave.run();
                 return;
             }
@@ -115,7 +117,11 @@ final class MembershipSync {
      * still be completing the promotion.
      */
     private boolean isPromotionRevoked() {
-        boolean appearsRevoked = journal.isAwaitingPromotion() && !savedMembers.raftIdOf(savedMembers.self()).equals(savedMembers.raftId());
+        boolean appearsRevoked =
+                journal.isAwaitingPromotion()
+                        && !savedMembers
+                                .raftIdOf(savedMembers.self())
+                                .equals(savedMembers.raftId());
         revokedPromotionPolls = appearsRevoked ? revokedPromotionPolls + 1 : 0;
         return revokedPromotionPolls > MAX_REVOKED_PROMOTION_POLLS;
     }
@@ -152,7 +158,13 @@ final class MembershipSync {
 
     private void applyMembers(MemberList members) {
         LOG.info("cluster members: {}", members.nodes().stream().map(Member::name).toList());
-        save(new SavedMembers(savedMembers.self(), false, savedMembers.raftId(), members.version(), members.nodes()));
+        save(
+                new SavedMembers(
+                        savedMembers.self(),
+                        false,
+                        savedMembers.raftId(),
+                        members.version(),
+                        members.nodes()));
         if (members.node(savedMembers.self()).isPresent()) {
             settings.nodeDirectory()
                     .update(
@@ -166,7 +178,10 @@ final class MembershipSync {
      * because this node is not part of the quorum.
      */
     private void reconcileNonVoter() {
-        var member = savedMembers.nodes().stream().filter(node -> node.name().equals(savedMembers.self())).findAny();
+        var member =
+                savedMembers.nodes().stream()
+                        .filter(node -> node.name().equals(savedMembers.self()))
+                        .findAny();
         if (member.isEmpty()) {
             leave.run();
         } else if (member.get().hasVote()) {
@@ -192,7 +207,13 @@ final class MembershipSync {
      * non-voter.
      */
     private void saveRaftId(String raftId) {
-        save(new SavedMembers(savedMembers.self(), false, raftId, savedMembers.revision(), savedMembers.nodes()));
+        save(
+                new SavedMembers(
+                        savedMembers.self(),
+                        false,
+                        raftId,
+                        savedMembers.revision(),
+                        savedMembers.nodes()));
     }
 
     private void save(SavedMembers updated) {

@@ -1,7 +1,7 @@
 package dev.belay.feature.server;
 
-import dev.belay.http.Handlers;
 import dev.belay.http.ApiContext;
+import dev.belay.http.Handlers;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
@@ -29,17 +29,22 @@ record BridgeResource(ApiContext api) implements Resource {
     private HttpResponse list(HttpRequest request) {
         QueryParameters.of(request);
         List<ServerName> serversToQuery =
-                api.reader().version() < MIN_CLUSTER_VERSION ? List.of() : api.servers().reachableServers();
+                api.reader().version() < MIN_CLUSTER_VERSION
+                        ? List.of()
+                        : api.servers().reachableServers();
         var replies =
                 Handlers.await(
                         api.servers()
                                 .askEach(
-                                        serversToQuery, ServerQueryHandler.ListBridges::new, Duration.ofSeconds(1)));
+                                        serversToQuery,
+                                        ServerQueryHandler.ListBridges::new,
+                                        Duration.ofSeconds(1)));
         var serversByBridge = new TreeMap<String, Set<String>>();
         replies.forEach((server, reply) ->
                 reply.names()
                         .forEach(name ->
-                                serversByBridge.computeIfAbsent(name, _ -> new TreeSet<>())
+                                serversByBridge
+                                        .computeIfAbsent(name, _ -> new TreeSet<>())
                                         .add(server.value())));
         return api.respondWith(
                 serversByBridge.entrySet().stream()

@@ -1,18 +1,18 @@
 package dev.belay.feature.server;
 
 import dev.belay.decision.cluster.ClusterInput;
-import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.entity.Reply;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import java.time.Duration;
 import java.util.Optional;
@@ -52,7 +52,10 @@ record DisarmResource(ApiContext api) implements Resource {
                                                 fields.number(
                                                         "forSeconds",
                                                         1,
-                                                        (int) ClusterStateMachine.MAX_DISARM_DURATION.toSeconds(),
+                                                        (int)
+                                                                ClusterStateMachine
+                                                                        .MAX_DISARM_DURATION
+                                                                        .toSeconds(),
                                                         Optional.empty())),
                                         fields.text("by", MAX_REQUESTER_LENGTH)
                                                 .orElse(Caller.of(request).name()),
@@ -81,7 +84,8 @@ record DisarmResource(ApiContext api) implements Resource {
         var state =
                 api.replyAwaiter()
                         .await(
-                                new ReplyAwaiter.RequestInfo(description, "/api/v1/disarm", retryAdvice, true),
+                                new ReplyAwaiter.RequestInfo(
+                                        description, "/api/v1/disarm", retryAdvice, true),
                                 api.entities().request(command, caller.auditEvent(command)),
                                 DisarmResource::toProblem);
         return Responses.json(200, DisarmView.of(state));

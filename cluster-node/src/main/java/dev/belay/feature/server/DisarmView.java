@@ -1,8 +1,8 @@
 package dev.belay.feature.server;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.DisarmPeriod;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Optional;
 

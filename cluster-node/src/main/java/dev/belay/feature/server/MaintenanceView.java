@@ -13,8 +13,9 @@ import java.util.Optional;
 
 /**
  * The API's view of a server in maintenance mode, from which all VMs are being evacuated.
+ *
  * @param empty whether evacuation is complete: no VM is on the server or migrating to it, and the
- * evacuated VMs run elsewhere
+ *     evacuated VMs run elsewhere
  * @param unprotected the VMs that have no standby copy because this server is in maintenance mode
  */
 public record MaintenanceView(
@@ -27,7 +28,9 @@ public record MaintenanceView(
     static Optional<MaintenanceView> of(NodeInfo node, ClusterReader reader) {
         return node.server()
                 .flatMap(state ->
-                        state instanceof Registered registered ? Optional.of(registered) : Optional.empty())
+                        state instanceof Registered registered
+                                ? Optional.of(registered)
+                                : Optional.empty())
                 .flatMap(server -> of(server, reader));
     }
 

@@ -34,7 +34,8 @@ public record NodeLookup(ClusterReader reader) {
                                         .formatted(FieldReader.toDisplayText(name)),
                                 "Cluster nodes: "
                                         + String.join(
-                                                ", ", nodes().map(node -> node.name().value()).toList())
+                                                ", ",
+                                                nodes().map(node -> node.name().value()).toList())
                                         + "."));
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.feature.server;
 
-import dev.belay.model.WireName;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
@@ -9,15 +8,16 @@ import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Fencing;
-import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Server;
+import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.decision.server.ServerState.Unknown;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -26,8 +26,9 @@ import java.util.stream.Stream;
 
 /**
  * A node as the API shows it. Server-specific fields are empty for a witness, which only votes.
+ *
  * @param incarnation the server's generation number, which increases after a reboot or fencing;
- * empty if the server never joined the cluster
+ *     empty if the server never joined the cluster
  * @param qemu the QEMU version; empty until the server reports it
  * @param machine the versioned machine type given to VMs that start on this server
  * @param cpu the model, vendor, missing features and clock rate that guests see
@@ -35,15 +36,15 @@ import java.util.stream.Stream;
  * @param vms the VMs that the server runs
  * @param secondaries the VMs for which the server holds or is receiving a standby copy
  * @param clockAheadSeconds how far the node's clock is ahead of the clock of the node that serves
- * the request; empty if the difference is negligible
+ *     the request; empty if the difference is negligible
  * @param health the worst health of any component; empty if no component is known to be unhealthy
  * @param components the reported state of components such as NICs and drives
  * @param openToAll whether the node's API requires no authentication; empty until the node reports
- * it
+ *     it
  * @param cutOffFrom the peers with which this node has no two-way connection, although other nodes
- * can reach both sides
+ *     can reach both sides
  * @param neededForQuorum whether the cluster would lose its quorum, and so pause all VMs, if this
- * node failed
+ *     node failed
  */
 public record NodeView(
         ServerName name,
@@ -111,11 +112,15 @@ public record NodeView(
                 describeState(node, disarmPeriod)
                         + describeLostConnections(node)
                         + describeClockSkew(node)
-                        + quorum.quorumLossWarning(node.name()).map(warning -> " " + warning).orElse("")
+                        + quorum.quorumLossWarning(node.name())
+                                .map(warning -> " " + warning)
+                                .orElse("")
                         + describeFenceAgentError(node)
                         + maintenance.map(view -> " " + view.describe(node.name())).orElse(""),
                 node.clockAhead().map(offset -> Math.round(offset.toMillis() / 1000.0)),
-                unhealthyComponents(components).map(Component::health).max(Comparator.naturalOrder()),
+                unhealthyComponents(components)
+                        .map(Component::health)
+                        .max(Comparator.naturalOrder()),
                 components,
                 node.openToAll(),
                 node.cutOffFrom(),
@@ -157,7 +162,10 @@ public record NodeView(
 
     private static String describeUnhealthyComponents(List<Component> components) {
         return unhealthyComponents(components)
-                .map(component -> " " + ServerExplanation.asSentence(ServerExplanation.unhealthyReason(component)))
+                .map(component ->
+                        " "
+                                + ServerExplanation.asSentence(
+                                        ServerExplanation.unhealthyReason(component)))
                 .collect(Collectors.joining());
     }
 
@@ -177,7 +185,8 @@ public record NodeView(
         return describeServerState(node, node.server().orElse(new Unknown()), disarmPeriod)
                 + node.server()
                         .filter(state ->
-                                state instanceof Registered registered && registered.failures().quarantined())
+                                state instanceof Registered registered
+                                        && registered.failures().quarantined())
                         .map(_ -> " Also, " + ServerExplanation.quarantineReason(node.name()) + ".")
                         .orElse("");
     }
@@ -196,7 +205,9 @@ public record NodeView(
                                     .orElse("")
                             + describeUnhealthyComponents(live.components());
             case Live live when live.fencingSuspension().isPresent() ->
-                    "The server is not responding. " + ServerExplanation.fencingSuspendedMessage(node.name()) + ".";
+                    "The server is not responding. "
+                            + ServerExplanation.fencingSuspendedMessage(node.name())
+                            + ".";
             case Live _ when node.state().equals("out-of-reach") ->
                     "The server is not responding to this node. "
                             + ServerExplanation.unreachablePairMessage()
@@ -205,7 +216,9 @@ public record NodeView(
                     "The server is not responding to this node. "
                             + disarmPeriod
                                     .map(reason ->
-                                            "It has not been fenced because " + reason.describe() + ".")
+                                            "It has not been fenced because "
+                                                    + reason.describe()
+                                                    + ".")
                                     .orElse(
                                             "If it stays unreachable from all nodes, it will be fenced and its VMs will fail over.");
             case Suspect _ ->
@@ -215,7 +228,8 @@ public record NodeView(
                             + fencing.agentFailure()
                                     .map(reason -> " Its fence agent failed: " + reason)
                                     .orElse("");
-            case Fenced fenced -> "The server is fenced: %s.".formatted(describeFencingProof(fenced));
+            case Fenced fenced ->
+                    "The server is fenced: %s.".formatted(describeFencingProof(fenced));
         };
     }
 

@@ -2,19 +2,19 @@ package dev.belay.feature.server;
 
 import dev.belay.decision.VmInput;
 import dev.belay.decision.status.RebalancePlanner;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.io.IOException;
@@ -56,7 +56,8 @@ record RebalanceResource(ApiContext api) implements Resource {
                 api.reader().vms().stream()
                         .filter(vm -> Caller.of(request).canAccess(vm.vm().spec().name()))
                         .toList();
-        return api.respondWith(RebalancePlanner.propose(accessibleVms, api.reader().view(), Instant.now()));
+        return api.respondWith(
+                RebalancePlanner.propose(accessibleVms, api.reader().view(), Instant.now()));
     }
 
     private HttpResponse rebalance(HttpRequest request) {
@@ -109,7 +110,9 @@ record RebalanceResource(ApiContext api) implements Resource {
         var name = new VmName(step.vm());
         var target = new ServerName(step.to());
         var request = new VmInput.Migrate(target);
-        if (api.replyAwaiter().awaitWithTimeout(api.entities().request(name, request, caller.auditEvent(request)))
+        if (api.replyAwaiter()
+                        .awaitWithTimeout(
+                                api.entities().request(name, request, caller.auditEvent(request)))
                 instanceof Reply.Refused<VmState>(_, var reason)) {
             throw abortError(name, reason);
         }
@@ -122,8 +125,11 @@ record RebalanceResource(ApiContext api) implements Resource {
                             .findFirst()
                             .orElseThrow(() -> abortError(name, "It was deleted"));
             boolean isOnTarget =
-                    RunRights.current(vm).filter(runRight -> runRight.server().equals(target)).isPresent();
-            if (isOnTarget && VmExplanation.protection(vm, view) == VmExplanation.Protection.PROTECTED) {
+                    RunRights.current(vm)
+                            .filter(runRight -> runRight.server().equals(target))
+                            .isPresent();
+            if (isOnTarget
+                    && VmExplanation.protection(vm, view) == VmExplanation.Protection.PROTECTED) {
                 return;
             }
             // Allow a grace period, because this node's view may not include the request yet.

@@ -1,11 +1,11 @@
 package dev.belay.feature.server;
 
-import dev.belay.http.Handlers;
 import dev.belay.admin.NodeInfo;
 import dev.belay.entity.Reply;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
+import dev.belay.http.Handlers;
 import dev.belay.http.Resource;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.voter.JournalException;
@@ -27,8 +27,9 @@ public final class ServerFeature {
 
     /**
      * Returns the feature's HTTP resources.
+     *
      * @param readmission allows a node that lost its copy of the cluster log to start with an empty
-     * log
+     *     log
      */
     public static List<Resource> resources(
             ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission) {

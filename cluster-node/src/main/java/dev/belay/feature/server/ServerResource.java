@@ -1,23 +1,23 @@
 package dev.belay.feature.server;
 
-import dev.belay.model.WireNames;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.entity.Reply;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireNames;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -68,7 +68,9 @@ record ServerResource(
     }
 
     private HttpResponse beginMaintenance(String name, HttpRequest request) {
-        boolean restartVms = QueryParameters.of(request, RESTART_VMS_PARAMETER).flag(RESTART_VMS_PARAMETER, false);
+        boolean restartVms =
+                QueryParameters.of(request, RESTART_VMS_PARAMETER)
+                        .flag(RESTART_VMS_PARAMETER, false);
         return submit(
                 Caller.of(request),
                 new NodeLookup(api.reader()).server(name),
@@ -94,7 +96,9 @@ record ServerResource(
                 fields -> {
                     var expectedValue = "the name of the powered-off server, '" + name + "'";
                     return fields.required(
-                            "confirm", fields.text("confirm", MAX_NAME_LENGTH, expectedValue, name::equals), expectedValue);
+                            "confirm",
+                            fields.text("confirm", MAX_NAME_LENGTH, expectedValue, name::equals),
+                            expectedValue);
                 });
         return submit(
                 Caller.of(request),
@@ -123,7 +127,10 @@ record ServerResource(
     }
 
     private HttpResponse submit(
-            NodeInfo node, String action, CompletionStage<Reply<NodeInfo>> pendingReply, String retryAdvice) {
+            NodeInfo node,
+            String action,
+            CompletionStage<Reply<NodeInfo>> pendingReply,
+            String retryAdvice) {
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(
                         "%s for server %s".formatted(action, node.name()),
@@ -142,7 +149,8 @@ record ServerResource(
     }
 
     private static Incarnation incarnation(NodeInfo server) {
-        return server.server().orElse(new ServerState.Unknown()) instanceof ServerState.Registered registered
+        return server.server().orElse(new ServerState.Unknown())
+                        instanceof ServerState.Registered registered
                 ? registered.server().incarnation()
                 : Incarnation.NONE;
     }
@@ -152,7 +160,8 @@ record ServerResource(
         return NodeView.of(
                 node.withVms(node.vms().stream().filter(caller::canAccess).toList()),
                 vmsWithSecondaryOn(node).stream().filter(caller::canAccess).toList(),
-                MaintenanceView.of(node, api.reader()).map(maintenance -> maintenance.filterFor(caller)),
+                MaintenanceView.of(node, api.reader())
+                        .map(maintenance -> maintenance.filterFor(caller)),
                 api.reader().cluster().disarmPeriod(),
                 api.reader().view().votes());
     }

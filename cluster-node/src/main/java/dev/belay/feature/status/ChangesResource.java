@@ -1,10 +1,10 @@
 package dev.belay.feature.status;
 
 import dev.belay.admin.ClusterReader;
-import dev.belay.http.Reauthentication;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Json;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.Reauthentication;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import java.time.Duration;

@@ -79,7 +79,8 @@ final class EventFollower {
         return feed.read(from, BATCH_SIZE)
                 .thenCompose(entries ->
                         entries.isEmpty()
-                                ? appendSignal.completeOnTimeout(
+                                ? appendSignal
+                                        .completeOnTimeout(
                                                 false,
                                                 MAX_POLL_INTERVAL.toMillis(),
                                                 TimeUnit.MILLISECONDS)
@@ -98,6 +99,7 @@ final class EventFollower {
 
     private static ByteString toServerSentEvent(Entry entry) {
         return ByteString.fromString(
-                "data:%s\nid:%d\n\n".formatted(Json.serialize(EventView.of(entry)), entry.offset()));
+                "data:%s\nid:%d\n\n"
+                        .formatted(Json.serialize(EventView.of(entry)), entry.offset()));
     }
 }

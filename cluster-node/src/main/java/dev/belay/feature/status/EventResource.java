@@ -1,15 +1,15 @@
 package dev.belay.feature.status;
 
-import dev.belay.http.Handlers;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.JournalFeed.Entry;
 import dev.belay.decision.access.RequestAudited;
-import dev.belay.http.Reauthentication;
-import dev.belay.http.Responses;
-import dev.belay.http.Caller;
 import dev.belay.http.ApiLimits;
+import dev.belay.http.Caller;
+import dev.belay.http.Handlers;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.Reauthentication;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import java.util.List;
 import java.util.OptionalLong;
@@ -51,6 +51,7 @@ final class EventResource extends AllDirectives implements Resource {
 
     /**
      * A page of events.
+     *
      * @param next the offset at which the next page starts
      */
     private record Page(List<EventView> events, long next) {}
@@ -74,7 +75,8 @@ final class EventResource extends AllDirectives implements Resource {
         var entries = Handlers.await(feed.read(from, pageSize), limits.requestTimeout());
         var nextOffset = entries.isEmpty() ? from : entries.getLast().offset() + 1;
         return Responses.json(
-                200, new Page(entries.stream().filter(filter).map(EventView::of).toList(), nextOffset));
+                200,
+                new Page(entries.stream().filter(filter).map(EventView::of).toList(), nextOffset));
     }
 
     private Route stream(HttpRequest request) {
@@ -88,7 +90,10 @@ final class EventResource extends AllDirectives implements Resource {
                                         .orElseGet(() -> feed.newestOffset() + 1));
         return completeOK(
                 EventFollower.source(
-                                feed, from, entryFilter(query, Caller.of(request)), limits.heartbeatInterval())
+                                feed,
+                                from,
+                                entryFilter(query, Caller.of(request)),
+                                limits.heartbeatInterval())
                         .via(Reauthentication.whileAuthenticated(request)),
                 EVENT_STREAM);
     }
@@ -101,7 +106,8 @@ final class EventResource extends AllDirectives implements Resource {
     private static Predicate<Entry> entryFilter(QueryParameters query, Caller caller) {
         var nameFilter =
                 query.text("name")
-                        .<Predicate<Entry>>map(name -> entry -> EventView.entityName(entry).equals(name))
+                        .<Predicate<Entry>>map(
+                                name -> entry -> EventView.entityName(entry).equals(name))
                         .orElse(_ -> true);
         var queryFilter =
                 query.text("by")
@@ -113,7 +119,8 @@ final class EventResource extends AllDirectives implements Resource {
         return caller.permissions().isForAllVms()
                 ? queryFilter
                 : queryFilter.and(entry ->
-                        EventView.isVmEvent(entry) && caller.permissions().appliesTo(EventView.entityName(entry)));
+                        EventView.isVmEvent(entry)
+                                && caller.permissions().appliesTo(EventView.entityName(entry)));
     }
 
     private static OptionalLong offsetAfterLastEventId(HttpRequest request) {
@@ -121,7 +128,8 @@ final class EventResource extends AllDirectives implements Resource {
                 .map(HttpHeader::value)
                 .map(id ->
                         OptionalLong.of(
-                                QueryParameters.number("Last-Event-ID", id, 0, Long.MAX_VALUE - 2) + 1))
+                                QueryParameters.number("Last-Event-ID", id, 0, Long.MAX_VALUE - 2)
+                                        + 1))
                 .orElse(OptionalLong.empty());
     }
 }

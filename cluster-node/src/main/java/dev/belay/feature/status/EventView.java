@@ -11,6 +11,7 @@ import java.util.Optional;
 
 /**
  * An event from the cluster log, as the API shows it.
+ *
  * @param entity the persistence ID of the entity that emitted the event, such as {@code vm|web}
  * @param kind the entity's type, such as {@code vm}, {@code server} or {@code cluster}
  * @param name the entity's name
@@ -48,7 +49,9 @@ public record EventView(
     }
 
     private static Optional<Instant> timestampOf(Object event) {
-        return event instanceof JournalEvent journalEvent ? Optional.of(journalEvent.at()) : Optional.empty();
+        return event instanceof JournalEvent journalEvent
+                ? Optional.of(journalEvent.at())
+                : Optional.empty();
     }
 
     private static ObjectNode toJson(Object event) {

@@ -2,15 +2,15 @@ package dev.belay.feature.status;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.cluster.DisarmPeriod;
-import dev.belay.http.Reauthentication;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Json;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.Reauthentication;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -1,14 +1,14 @@
 package dev.belay.feature.status;
 
-import dev.belay.http.Handlers;
 import dev.belay.admin.NodeInfo;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -62,13 +62,18 @@ record LoadResource(ApiContext api) implements Resource {
         return QueryParameters.of(request, "day").flag("day", false);
     }
 
-    private HttpResponse respondWithSamples(List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
+    private HttpResponse respondWithSamples(
+            List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
         var replies =
                 Handlers.await(
                         api.servers()
                                 .<ServerQueryHandler.LoadResponse>askEach(
-                                        api.reader().version() < MIN_CLUSTER_VERSION ? List.of() : servers,
-                                        replyTo -> new ServerQueryHandler.GetLoad(vm, wholeDay, replyTo),
+                                        api.reader().version() < MIN_CLUSTER_VERSION
+                                                ? List.of()
+                                                : servers,
+                                        replyTo ->
+                                                new ServerQueryHandler.GetLoad(
+                                                        vm, wholeDay, replyTo),
                                         ASK_TIMEOUT));
         // Keep one sample per timestamp. If a VM migrated during a sampling interval, both servers
         // have a sample for that interval.

@@ -5,16 +5,16 @@ import dev.belay.cluster.lease.DurationHistogram.Snapshot;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.status.VmCondition;
-import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.status.ObservedCluster;
+import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.model.VmName;
 import dev.belay.replica.LoadSample;
@@ -60,8 +60,9 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
 
     /**
      * The sources of this node's own measurements.
+     *
      * @param lockstep statistics about VMs that run in lockstep on two servers; covers the VMs
-     * whose primary is on this server
+     *     whose primary is on this server
      * @param leaseRenewals empty on a witness (a node that only votes)
      * @param load the latest resource usage of each VM; the empty key stands for the server itself
      */
@@ -87,7 +88,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                         .toList()));
         metrics.add(componentHealth());
         metrics.addAll(loadMetrics(caller));
-        localMetrics.leaseRenewals()
+        localMetrics
+                .leaseRenewals()
                 .get()
                 .ifPresent(renewals ->
                         metrics.add(
@@ -162,7 +164,10 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                 help,
                 items.stream()
                         .map(item ->
-                                dataPoint(value.applyAsDouble(item), label, labelValue.apply(item).toString())));
+                                dataPoint(
+                                        value.applyAsDouble(item),
+                                        label,
+                                        labelValue.apply(item).toString())));
     }
 
     private List<MetricSnapshot> loadMetrics(Caller caller) {
@@ -289,7 +294,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
 
     private static List<MetricSnapshot> vmMetrics(
             ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
-        var vmsThatShouldRun = conditions.entrySet().stream().filter(vm -> vm.getValue().isWanted()).toList();
+        var vmsThatShouldRun =
+                conditions.entrySet().stream().filter(vm -> vm.getValue().isWanted()).toList();
         return List.of(
                 gauge(
                         "belay_vm_up",
@@ -465,7 +471,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
             String name,
             String help,
             ToDoubleFunction<LockstepStatistics> value) {
-        return gaugePerItem("belay_lockstep_" + name, help, statistics, "vm", LockstepStatistics::vm, value);
+        return gaugePerItem(
+                "belay_lockstep_" + name, help, statistics, "vm", LockstepStatistics::vm, value);
     }
 
     /** Builds a counter. The Prometheus writer appends {@code _total} to the name. */

@@ -4,21 +4,21 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.status.FailureForecaster;
 import dev.belay.decision.status.Forecast;
+import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.HealthSummary;
-import dev.belay.decision.status.FailureForecaster;
+import dev.belay.decision.status.VmCondition;
 import dev.belay.feature.status.OverviewView.NodeSummary;
 import dev.belay.feature.status.OverviewView.VmSummary;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
@@ -74,7 +74,10 @@ final class OverviewResource implements Resource {
         QueryParameters.of(request);
         var caller = Caller.of(request);
         var fullCluster = ClusterObserver.observe(reader);
-        var visibleCluster = caller.permissions().isForAllVms() ? fullCluster : ClusterObserver.observe(reader, caller);
+        var visibleCluster =
+                caller.permissions().isForAllVms()
+                        ? fullCluster
+                        : ClusterObserver.observe(reader, caller);
         var urls = reader.nodes().stream().map(this::url).toList();
         var cacheEntry =
                 cache.filter(cached ->
@@ -82,7 +85,12 @@ final class OverviewResource implements Resource {
                                         && cached.visibleCluster().equals(visibleCluster)
                                         && cached.urls().equals(urls))
                         .orElseGet(() ->
-                                new CachedOverview(fullCluster, visibleCluster, urls, buildOverview(fullCluster, visibleCluster, caller::canAccess)));
+                                new CachedOverview(
+                                        fullCluster,
+                                        visibleCluster,
+                                        urls,
+                                        buildOverview(
+                                                fullCluster, visibleCluster, caller::canAccess)));
         cache = Optional.of(cacheEntry);
         return respond(visibleCluster, cacheEntry.overview());
     }
@@ -106,7 +114,9 @@ final class OverviewResource implements Resource {
                                         "There is no server or witness named '%s' in the cluster."
                                                 .formatted(FieldReader.toDisplayText(name)),
                                         "List nodes: belay server list, or GET /api/v1/servers."));
-        return respond(cluster, forecastFailure(node, cluster).restrictedTo(Caller.of(request)::canAccess));
+        return respond(
+                cluster,
+                forecastFailure(node, cluster).restrictedTo(Caller.of(request)::canAccess));
     }
 
     private Forecast forecastFailure(ObservedNode node, ObservedCluster cluster) {
@@ -118,7 +128,9 @@ final class OverviewResource implements Resource {
     }
 
     private OverviewView buildOverview(
-            ObservedCluster fullCluster, ObservedCluster visibleCluster, Predicate<VmName> canAccess) {
+            ObservedCluster fullCluster,
+            ObservedCluster visibleCluster,
+            Predicate<VmName> canAccess) {
         var conditions = visibleCluster.conditions();
         return new OverviewView(
                 reader.readiness().node(),
@@ -136,10 +148,16 @@ final class OverviewResource implements Resource {
 
     private List<NodeSummary> nodeSummaries(ObservedCluster cluster, Predicate<VmName> canAccess) {
         boolean includeForecasts =
-                cluster.nodes().stream().filter(ObservedNode::isServer).count() <= MAX_FORECAST_SERVERS;
+                cluster.nodes().stream().filter(ObservedNode::isServer).count()
+                        <= MAX_FORECAST_SERVERS;
         return reader.nodes().stream()
                 .sorted(Comparator.comparing(node -> node.name().value()))
-                .map(node -> nodeSummary(node, includeForecasts ? forecastSummary(node, cluster, canAccess) : Optional.empty()))
+                .map(node ->
+                        nodeSummary(
+                                node,
+                                includeForecasts
+                                        ? forecastSummary(node, cluster, canAccess)
+                                        : Optional.empty()))
                 .toList();
     }
 
@@ -149,7 +167,8 @@ final class OverviewResource implements Resource {
                 .filter(candidate -> candidate.name().equals(node.name()) && candidate.isServer())
                 .filter(_ -> node.reachable() && cluster.isCurrent())
                 .findFirst()
-                .map(candidate -> forecastFailure(candidate, cluster).restrictedTo(canAccess).shortSummary());
+                .map(candidate ->
+                        forecastFailure(candidate, cluster).restrictedTo(canAccess).shortSummary());
     }
 
     private NodeSummary nodeSummary(NodeInfo node, Optional<String> failureForecast) {

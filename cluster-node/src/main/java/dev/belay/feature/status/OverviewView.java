@@ -1,17 +1,17 @@
 package dev.belay.feature.status;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Failover;
-import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.vm.state.RunRights;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -21,6 +21,7 @@ import java.util.stream.Stream;
 
 /**
  * A summary of the whole cluster, with the data for the web console's overview page.
+ *
  * @param node the responding node
  * @param recentFailovers the latest failovers and planned migrations of all VMs, newest first
  */
@@ -34,10 +35,11 @@ public record OverviewView(
 
     /**
      * A node in the overview.
+     *
      * @param vms the number of VMs that run on the node
      * @param failureForecast summarizes what would happen if the node failed. It is empty if the
-     * node is unreachable or is a witness (which only votes). It is also empty in large clusters,
-     * where clients must request each forecast separately.
+     *     node is unreachable or is a witness (which only votes). It is also empty in large
+     *     clusters, where clients must request each forecast separately.
      */
     public record NodeSummary(
             ServerName name,
@@ -51,6 +53,7 @@ public record OverviewView(
 
     /**
      * A VM in the overview.
+     *
      * @param primary the server on which the VM runs or is permitted to run
      * @param secondary the server that holds a standby copy of the VM or its disks
      * @param percent the progress of the sync to the secondary; empty if no sync is running
@@ -85,6 +88,7 @@ public record OverviewView(
 
     /**
      * A failover or planned migration of one VM. The target may be the same server as the source.
+     *
      * @param totalMs empty while in progress
      */
     public record FailoverSummary(
@@ -111,7 +115,8 @@ public record OverviewView(
         return vms.stream()
                 .flatMap(state ->
                         Stream.concat(state.vm().reports().stream(), state.vm().failover().stream())
-                                .map(failover -> FailoverSummary.of(state.vm().spec().name(), failover)))
+                                .map(failover ->
+                                        FailoverSummary.of(state.vm().spec().name(), failover)))
                 .sorted(Comparator.comparing(FailoverSummary::startedAt).reversed())
                 .limit(MAX_RECENT_FAILOVERS)
                 .toList();

@@ -19,12 +19,17 @@ public final class StatusFeature {
 
     /**
      * Creates the feature.
+     *
      * @param leaseRenewer empty on a witness (a node that only votes and runs no VMs)
      */
-    public static Feature of(NodeContext node, JournalFeed feed, Optional<LeaseRenewer> leaseRenewer) {
+    public static Feature of(
+            NodeContext node, JournalFeed feed, Optional<LeaseRenewer> leaseRenewer) {
         var localMetrics =
                 new MetricsResource.LocalMetrics(
-                        () -> node.hypervisor().map(ServerInspector::lockstepStatistics).orElse(List.of()),
+                        () ->
+                                node.hypervisor()
+                                        .map(ServerInspector::lockstepStatistics)
+                                        .orElse(List.of()),
                         () -> leaseRenewer.map(LeaseRenewer::renewalLatency),
                         node.journal()::appendLatency,
                         () ->

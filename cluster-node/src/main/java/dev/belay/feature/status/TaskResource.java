@@ -1,12 +1,12 @@
 package dev.belay.feature.status;
 
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.http.TaskRegistry;
 import java.util.List;
@@ -46,7 +46,8 @@ record TaskResource(ApiContext api) implements Resource {
 
     private List<TaskRegistry.Task> visibleTasks(Caller caller) {
         return api.tasks().list().stream()
-                .filter(task -> task.vm().map(caller::canAccess).orElse(caller.permissions().isForAllVms()))
+                .filter(task ->
+                        task.vm().map(caller::canAccess).orElse(caller.permissions().isForAllVms()))
                 .toList();
     }
 }

@@ -19,13 +19,16 @@ final class OldVersionCleanup {
     /**
      * Returns the cleanup task. The task is periodic because an old version may become unused at
      * any time: each VM depends on the version that started it for as long as the VM runs.
+     *
      * @param clusterVersion the format version that the cluster currently uses; a node cannot roll
-     * back to an installation that does not support it
+     *     back to an installation that does not support it
      * @param qemuBuilds this server's QEMU builds, or {@code QemuBuilds.NONE} on a node that runs
-     * no VMs
+     *     no VMs
      */
     static PeriodicTask task(
-            InstalledVersions installedVersions, IntSupplier clusterVersion, QemuBuilds qemuBuilds) {
+            InstalledVersions installedVersions,
+            IntSupplier clusterVersion,
+            QemuBuilds qemuBuilds) {
         return new PeriodicTask(
                 "old-versions",
                 "delete old Belay versions",
@@ -34,7 +37,8 @@ final class OldVersionCleanup {
                 () -> deleteUnused(installedVersions, clusterVersion.getAsInt(), qemuBuilds));
     }
 
-    private static void deleteUnused(InstalledVersions installedVersions, int clusterVersion, QemuBuilds qemuBuilds) {
+    private static void deleteUnused(
+            InstalledVersions installedVersions, int clusterVersion, QemuBuilds qemuBuilds) {
         try {
             var deleted = installedVersions.deleteUnused(clusterVersion, qemuBuilds::isNeeded);
             if (!deleted.isEmpty()) {

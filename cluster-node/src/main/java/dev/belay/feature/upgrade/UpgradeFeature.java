@@ -23,8 +23,9 @@ public final class UpgradeFeature {
 
     /**
      * Creates the feature.
+     *
      * @param recordMinVersion writes a cluster version to the data directory; from then on, only
-     * builds that support this version may use the directory
+     *     builds that support this version may use the directory
      */
     public static Feature of(NodeContext node, IntConsumer recordMinVersion) {
         var upgrader =
@@ -41,7 +42,8 @@ public final class UpgradeFeature {
         InstalledVersions.detect()
                 .ifPresent(installed ->
                         tasks.add(
-                                OldVersionCleanup.task(installed, node.journal()::version, qemuBuilds)));
+                                OldVersionCleanup.task(
+                                        installed, node.journal()::version, qemuBuilds)));
         return new Feature(
                 api -> resources(api, upgrader, node.model().backupHistory()::clusterId), tasks);
     }

@@ -1,10 +1,10 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -15,7 +15,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * Serves {@code /cluster/version}. Clients can read the versions of the cluster and its nodes, and
  * can finish a rolling update by raising the cluster version.
  */
-record VersionResource(ApiContext api, UpgradeService upgradeService, Supplier<Optional<String>> clusterId)
+record VersionResource(
+        ApiContext api, UpgradeService upgradeService, Supplier<Optional<String>> clusterId)
         implements Resource {
 
     @Override

@@ -1,12 +1,12 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.http.Handlers;
+import dev.belay.cluster.liveness.VersionAnnouncement;
 import dev.belay.cluster.version.BuildVersion;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.NodeVersions;
-import dev.belay.cluster.liveness.VersionAnnouncement;
 import dev.belay.cluster.version.VersionUpgradeTimer;
 import dev.belay.entity.Reply;
+import dev.belay.http.Handlers;
 import dev.belay.os.Failures;
 import dev.belay.persistence.raft.RaftJournal;
 import java.time.Duration;
@@ -43,11 +43,12 @@ final class VersionUpgrader implements UpgradeService {
 
     /**
      * Creates the upgrader.
+     *
      * @param upgradeDelay how long all nodes must be up and support the next version before the
-     * automatic upgrade
+     *     automatic upgrade
      * @param livenessPort the port on which the other nodes receive the {@link VersionAnnouncement}
      * @param recordMinVersion writes a cluster version to this node's data directory; from then on,
-     * only builds that support this version may use the directory
+     *     only builds that support this version may use the directory
      */
     VersionUpgrader(
             NodeVersions nodeVersions,
@@ -110,7 +111,8 @@ final class VersionUpgrader implements UpgradeService {
 
     private void recordOnAllNodes(int version) {
         recordMinVersion.accept(version);
-        var unconfirmedNodes = VersionAnnouncement.announce(nodeVersions.directory(), livenessPort, version);
+        var unconfirmedNodes =
+                VersionAnnouncement.announce(nodeVersions.directory(), livenessPort, version);
         if (!unconfirmedNodes.isEmpty()) {
             throw new IllegalStateException(
                     "All nodes must record Belay %s as their minimum version, but %s did not confirm"
@@ -125,9 +127,11 @@ final class VersionUpgrader implements UpgradeService {
             return CompletableFuture.completedFuture(new Reply.Done<>(versions()));
         }
         var builds = nodeVersions.builds();
-        var blockingNodes = VersionUpgradeTimer.blockingNodes(version, nodeVersions.nodeNames(), builds);
+        var blockingNodes =
+                VersionUpgradeTimer.blockingNodes(version, nodeVersions.nodeNames(), builds);
         return blockingNodes.isEmpty()
-                ? Handlers.start(() -> upgradeTo(VersionUpgradeTimer.targetVersion(builds.values())))
+                ? Handlers.start(
+                        () -> upgradeTo(VersionUpgradeTimer.targetVersion(builds.values())))
                 : CompletableFuture.completedFuture(
                         Reply.conflict(NodeVersions.describeBlockingNodes(blockingNodes, builds)));
     }
@@ -139,10 +143,12 @@ final class VersionUpgrader implements UpgradeService {
         return new UpgradeStatus(
                 version,
                 version == ClusterVersion.NEWEST ? Optional.empty() : Optional.of(version + 1),
-                timer.supportedSince().map(since -> Instant.now().minus(monotonicNow().minus(since))),
+                timer.supportedSince()
+                        .map(since -> Instant.now().minus(monotonicNow().minus(since))),
                 effectiveDelay(),
                 nodeVersions.nodeNames().stream()
-                        .map(node -> new UpgradeStatus.Node(node, Optional.ofNullable(builds.get(node))))
+                        .map(node ->
+                                new UpgradeStatus.Node(node, Optional.ofNullable(builds.get(node))))
                         .toList());
     }
 

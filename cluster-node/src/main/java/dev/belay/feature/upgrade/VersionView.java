@@ -1,13 +1,14 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.model.WireName;
 import dev.belay.cluster.version.BuildVersion;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
 /**
  * The JSON form of {@link UpgradeStatus}.
+ *
  * @param next the next cluster version; empty if this node supports no newer version
  * @param supportedSince empty unless all nodes are up and support the next version
  * @param upgradeAt when the cluster will upgrade automatically; empty if not yet known
@@ -21,11 +22,15 @@ record VersionView(
         Optional<String> clusterId) {
     /**
      * A node's version.
+     *
      * @param release empty if the node is unreachable or does not report its release
      * @param supportedVersions the cluster versions that the node supports; empty if the node is
-     * unreachable
+     *     unreachable
      */
-    record Node(String name, Optional<String> release, @WireName("speaks") List<Integer> supportedVersions) {
+    record Node(
+            String name,
+            Optional<String> release,
+            @WireName("speaks") List<Integer> supportedVersions) {
         static Node of(UpgradeStatus.Node node) {
             return new Node(
                     node.name().value(),

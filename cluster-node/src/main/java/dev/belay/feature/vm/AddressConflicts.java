@@ -11,10 +11,12 @@ public final class AddressConflicts {
     private AddressConflicts() {}
 
     public static List<String> warnings(VmSpec spec, Stream<VmSpec> otherSpecs, Caller caller) {
-        return otherSpecs.filter(otherSpec -> !otherSpec.name().equals(spec.name()))
+        return otherSpecs
+                .filter(otherSpec -> !otherSpec.name().equals(spec.name()))
                 .flatMap(otherSpec ->
                         Stream.concat(
-                                addressWarnings(spec, otherSpec, caller), uuidWarnings(spec, otherSpec, caller)))
+                                addressWarnings(spec, otherSpec, caller),
+                                uuidWarnings(spec, otherSpec, caller)))
                 .distinct()
                 .toList();
     }
@@ -26,7 +28,9 @@ public final class AddressConflicts {
                                 .flatMap(otherNic -> describeSharedAddress(nic, otherNic))
                                 .map(conflict ->
                                         "Clients may reach the wrong VM: %s also uses %s. Assign a unique address."
-                                                .formatted(caller.describeVm(otherSpec.name()), conflict)));
+                                                .formatted(
+                                                        caller.describeVm(otherSpec.name()),
+                                                        conflict)));
     }
 
     private static Stream<String> uuidWarnings(VmSpec spec, VmSpec otherSpec, Caller caller) {

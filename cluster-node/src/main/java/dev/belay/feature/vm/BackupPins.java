@@ -6,8 +6,8 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.http.ApiContext;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.ProblemException;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.PeriodicTask;
@@ -54,7 +54,8 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
                         entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty()));
         ReplyAwaiter.getOrThrow(
                 reply,
-                ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again, or choose another backup."));
+                ReplyAwaiter.asConflict(
+                        VmResource.NOTHING_CHANGED, "Try again, or choose another backup."));
     }
 
     /**
@@ -96,18 +97,22 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
      * Pins a backup before an operation starts, and keeps the pin until the operation's progress
      * stream ends.
      */
-    public Source<ProgressLine, ?> pinWhileStreaming(String directory, Supplier<Source<ProgressLine, ?>> startOperation) {
+    public Source<ProgressLine, ?> pinWhileStreaming(
+            String directory, Supplier<Source<ProgressLine, ?>> startOperation) {
         var id = UUID.randomUUID().toString();
         try {
             pin(id, directory);
-            return startOperation.get().watchTermination((_, termination) -> renewUntil(id, directory, termination));
+            return startOperation
+                    .get()
+                    .watchTermination((_, termination) -> renewUntil(id, directory, termination));
         } catch (RuntimeException e) {
             unpin(id);
             throw e;
         }
     }
 
-    private CompletionStage<?> renewUntil(String id, String directory, CompletionStage<?> termination) {
+    private CompletionStage<?> renewUntil(
+            String id, String directory, CompletionStage<?> termination) {
         var renewal =
                 new PeriodicTask(
                         "backup-pin",

@@ -13,6 +13,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
  * A request to change the ISO in one of a VM's CD drives.
+ *
  * @param image the ISO to insert, or empty to eject
  */
 record CdromChange(String drive, Optional<String> image) {
@@ -47,7 +48,8 @@ record CdromChange(String drive, Optional<String> image) {
         }
         return spec.withCdroms(
                 spec.cdroms().stream()
-                        .map(cdrom -> cdrom.name().equals(drive) ? new CdromSpec(drive, image) : cdrom)
+                        .map(cdrom ->
+                                cdrom.name().equals(drive) ? new CdromSpec(drive, image) : cdrom)
                         .toList());
     }
 }

@@ -19,7 +19,8 @@ final class ConsoleSelection {
      * recently started instance. A standby instance is newer than the primary's, but its log may
      * still be empty.
      */
-    static Optional<Console> newest(Map<ServerName, ConsoleLog> logsByServer, Optional<ServerName> primary) {
+    static Optional<Console> newest(
+            Map<ServerName, ConsoleLog> logsByServer, Optional<ServerName> primary) {
         return logsByServer.entrySet().stream()
                 .max(
                         Comparator.comparing((Map.Entry<ServerName, ConsoleLog> log) ->

@@ -1,14 +1,14 @@
 package dev.belay.feature.vm;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.replica.DiskFile;
 import java.time.Instant;
 import java.util.List;
@@ -16,8 +16,9 @@ import java.util.Optional;
 
 /**
  * One server's copy of a mirrored disk, as the API shows it.
+ *
  * @param complete false if the copy is partial, or if its latest writes are still in separate
- * overlay files
+ *     overlay files
  * @param newest whether no other server has a more recent copy; empty if unknown
  * @param removable whether the file can be removed, because no VM uses it or may need it
  */
@@ -36,8 +37,9 @@ public record DiskFileView(
 
     /**
      * Returns the view of a file.
+     *
      * @param state the state of the VM under whose name the file is stored, or empty if that state
-     * is unavailable
+     *     is unavailable
      */
     static DiskFileView of(ServerName server, DiskFile file, Optional<VmState> state) {
         return state.map(vmState -> of(server, file, vmState))
@@ -75,10 +77,16 @@ public record DiskFileView(
                     ? view(
                             server,
                             file,
-                            Optional.of(vm.upToDateServers().isEmpty() || vm.upToDateServers().contains(server)),
+                            Optional.of(
+                                    vm.upToDateServers().isEmpty()
+                                            || vm.upToDateServers().contains(server)),
                             false,
                             "In use by VM '%s'".formatted(file.vm()))
-                    : orphanView(server, file, vm.diskHistory().orphanedDisks(), "Detached from VM '%s'");
+                    : orphanView(
+                            server,
+                            file,
+                            vm.diskHistory().orphanedDisks(),
+                            "Detached from VM '%s'");
         }
         if (state instanceof Present present && isFallback(present.vm(), file)) {
             return view(
@@ -117,15 +125,21 @@ public record DiskFileView(
     private static boolean isFallback(Vm vm, DiskFile file) {
         return !vm.diskHistory().hasRun()
                 && !BackupSources.candidateDirectories(vm.spec()).isEmpty()
-                && vm.diskHistory().orphanedDisks().stream().anyMatch(orphans -> !orphans.detached() && containsFile(orphans, file));
+                && vm.diskHistory().orphanedDisks().stream()
+                        .anyMatch(orphans -> !orphans.detached() && containsFile(orphans, file));
     }
 
     private static DiskFileView orphanView(
-            ServerName server, DiskFile file, List<OrphanedDisks> candidates, String explanationFormat) {
+            ServerName server,
+            DiskFile file,
+            List<OrphanedDisks> candidates,
+            String explanationFormat) {
         var match = candidates.stream().filter(orphans -> containsFile(orphans, file)).findFirst();
         boolean isFromThisCluster = file.firstEpoch().isPresent() || !file.movedAside();
         var explanation =
-                (isFromThisCluster ? explanationFormat : "Orphaned by VM '%s' from a previous cluster")
+                (isFromThisCluster
+                                ? explanationFormat
+                                : "Orphaned by VM '%s' from a previous cluster")
                         .formatted(file.vm());
         return view(
                 server,

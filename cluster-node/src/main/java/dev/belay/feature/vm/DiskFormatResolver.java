@@ -2,10 +2,10 @@ package dev.belay.feature.vm;
 
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.FieldError;
 import dev.belay.model.ImageNames;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
 import java.util.ArrayList;
@@ -39,7 +39,10 @@ final class DiskFormatResolver {
     }
 
     private static String detectFormat(
-            VmSpec spec, DiskSpec disk, Map<ServerName, EligibilityReport> reports, List<FieldError> errors) {
+            VmSpec spec,
+            DiskSpec disk,
+            Map<ServerName, EligibilityReport> reports,
+            List<FieldError> errors) {
         var formatsByServer = new TreeMap<String, String>();
         reports.forEach((server, report) -> {
             var format = report.formats().get(disk.name());

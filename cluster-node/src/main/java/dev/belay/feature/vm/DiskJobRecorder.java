@@ -1,14 +1,14 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
-import java.time.Duration;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.Reply;
+import dev.belay.http.Handlers;
 import dev.belay.model.RunRight;
+import java.time.Duration;
 import java.time.Instant;
 
 /**
@@ -25,17 +25,22 @@ public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
      * Records the job if {@code startReply} reports success, and returns that reply unchanged. If
      * recording fails, the job keeps running, but a change to the VM may abort it. The job then
      * reports an error.
+     *
      * @param runRight identifies the VM instance on which the job runs
      */
     public <T> Reply<T> recordIfStarted(Reply<T> startReply, DiskJob.Kind kind, RunRight runRight) {
-        if (!(startReply instanceof Reply.Done) || reader.versionRefusal(MIN_CLUSTER_VERSION).isPresent()) {
+        if (!(startReply instanceof Reply.Done)
+                || reader.versionRefusal(MIN_CLUSTER_VERSION).isPresent()) {
             return startReply;
         }
         var now = Instant.now();
         var request = new VmInput.HoldDisks(new DiskJob(kind, runRight, now));
         try {
             Handlers.await(
-                    entities.request(runRight.vm(), request, new RequestAudited(now, "Belay", "", "", "HoldDisks")),
+                    entities.request(
+                            runRight.vm(),
+                            request,
+                            new RequestAudited(now, "Belay", "", "", "HoldDisks")),
                     RECORD_TIMEOUT);
         } catch (RuntimeException _) {
             // The job continues without being recorded.

@@ -1,12 +1,12 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -29,7 +29,8 @@ record DiskPreflight(VmCreationHandler creationHandler) {
      * would abort the backup, and the backup might prune data that a revert needs.
      */
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> requireIdle(VmName vm) {
-        creationHandler.reader()
+        creationHandler
+                .reader()
                 .versionRefusal(MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw conflict(reason, "Finish the update first, or stop the VM.");
@@ -52,7 +53,8 @@ record DiskPreflight(VmCreationHandler creationHandler) {
                         "Try again in a moment.");
             }
         }
-        if (statuses.values().stream().anyMatch(ServerQueryHandler.StorageStatusResponse::hasRunningDiskJob)) {
+        if (statuses.values().stream()
+                .anyMatch(ServerQueryHandler.StorageStatusResponse::hasRunningDiskJob)) {
             throw conflict(
                     "A backup, snapshot or resize of '%s' is in progress".formatted(vm),
                     "Try again when it has finished: belay tasks");
@@ -62,7 +64,8 @@ record DiskPreflight(VmCreationHandler creationHandler) {
 
     /** Checks that each server with an up-to-date copy can hold the larger disks. */
     void checkResize(Vm vm, VmSpec resizedSpec) {
-        var pendingReports = Handlers.start(() -> creationHandler.queries().checkEligibility(resizedSpec));
+        var pendingReports =
+                Handlers.start(() -> creationHandler.queries().checkEligibility(resizedSpec));
         requireIdle(resizedSpec.name());
         var reports = Handlers.await(pendingReports);
         for (var server : vm.upToDateServers()) {
@@ -84,12 +87,15 @@ record DiskPreflight(VmCreationHandler creationHandler) {
      * the reverted VM.
      */
     void checkRevert(VmState.Present vm, VmSpec revertedSpec, long restoredBytes) {
-        var pendingReports = Handlers.start(() -> creationHandler.queries().checkEligibility(revertedSpec));
+        var pendingReports =
+                Handlers.start(() -> creationHandler.queries().checkEligibility(revertedSpec));
         var statuses = requireIdle(revertedSpec.name());
         var reports = Handlers.await(pendingReports);
         statuses.forEach((server, status) -> {
             if (vm.vm().upToDateServers().contains(server)
-                    && status.freeBytes().filter(freeBytes -> freeBytes < restoredBytes).isPresent()) {
+                    && status.freeBytes()
+                            .filter(freeBytes -> freeBytes < restoredBytes)
+                            .isPresent()) {
                 throw conflict(
                         "The restored disks need %d MiB on %s, which has less free space"
                                 .formatted(restoredBytes >> 20, server),
@@ -115,6 +121,8 @@ record DiskPreflight(VmCreationHandler creationHandler) {
 
     private static ProblemException conflict(String cause, String remedy) {
         return new ProblemException(
-                Problem.Code.CONFLICT, ReplyAwaiter.asSentence(cause) + VmResource.NOTHING_CHANGED, remedy);
+                Problem.Code.CONFLICT,
+                ReplyAwaiter.asSentence(cause) + VmResource.NOTHING_CHANGED,
+                remedy);
     }
 }

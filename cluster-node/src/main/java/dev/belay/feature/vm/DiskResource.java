@@ -1,23 +1,23 @@
 package dev.belay.feature.vm;
 
-import dev.belay.model.WireName;
-import dev.belay.http.Handlers;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.replica.DiskFile;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -33,13 +33,16 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * servers, and includes files left by deleted VMs.
  */
 public record DiskResource(ApiContext api) implements Resource {
-    private static final String LIST_DISKS_HINT = "List disk files: belay vm disks, or GET /api/v1/disks.";
+    private static final String LIST_DISKS_HINT =
+            "List disk files: belay vm disks, or GET /api/v1/disks.";
 
     /**
      * The list of disk files.
+     *
      * @param unresponsive the servers that did not respond, whose files are missing from the list
      */
-    public record DiskListView(List<DiskFileView> disks, @WireName("silent") List<ServerName> unresponsive) {}
+    public record DiskListView(
+            List<DiskFileView> disks, @WireName("silent") List<ServerName> unresponsive) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -99,7 +102,8 @@ public record DiskResource(ApiContext api) implements Resource {
                 .map(VmState.Present::vm)
                 .filter(vm -> inheritsFile(vm.diskHistory(), file))
                 .findFirst()
-                .map(inheritingVm -> DiskFileView.reservedFor(server, file, inheritingVm.spec().name()))
+                .map(inheritingVm ->
+                        DiskFileView.reservedFor(server, file, inheritingVm.spec().name()))
                 .orElseGet(() -> DiskFileView.of(server, file, state));
     }
 
@@ -156,7 +160,8 @@ public record DiskResource(ApiContext api) implements Resource {
      * Returns the VM's state, or empty if the lookup failed or may be stale. A stale state could
      * allow the removal of a file that the VM needs.
      */
-    private Optional<VmState> awaitCurrentState(CompletionStage<EntityRequests.VmLookup> pendingLookup) {
+    private Optional<VmState> awaitCurrentState(
+            CompletionStage<EntityRequests.VmLookup> pendingLookup) {
         try {
             var lookup = Handlers.await(pendingLookup);
             return lookup.current() ? Optional.of(lookup.state()) : Optional.empty();
@@ -179,12 +184,16 @@ public record DiskResource(ApiContext api) implements Resource {
         return new ProblemException(
                 Code.DISK_NOT_FOUND,
                 "Mirrored disk file %s was not found on server '%s', or the server is unreachable."
-                        .formatted(FieldReader.toDisplayText(path, 200), FieldReader.toDisplayText(server)),
+                        .formatted(
+                                FieldReader.toDisplayText(path, 200),
+                                FieldReader.toDisplayText(server)),
                 LIST_DISKS_HINT);
     }
 
     private static ProblemException refusal(String reason) {
         return new ProblemException(
-                Code.CONFLICT, ReplyAwaiter.asSentence(reason) + " Nothing was removed.", LIST_DISKS_HINT);
+                Code.CONFLICT,
+                ReplyAwaiter.asSentence(reason) + " Nothing was removed.",
+                LIST_DISKS_HINT);
     }
 }

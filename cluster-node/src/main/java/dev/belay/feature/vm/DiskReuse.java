@@ -6,10 +6,10 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.DiskFile;
 import java.util.List;
@@ -20,9 +20,10 @@ import java.util.stream.Collectors;
 
 /**
  * The options that let a new VM reuse the mirrored disks of a deleted VM.
+ *
  * @param requested whether to reuse disks at all
  * @param lastEpoch the deleted VM's last epoch (instance number), which distinguishes deleted VMs
- * of the same name; may be empty if only one of them left disks
+ *     of the same name; may be empty if only one of them left disks
  * @param sourceVm the deleted VM's name; empty if it is the same as the new VM's name
  */
 record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> sourceVm) {
@@ -35,7 +36,8 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
         var text = query.text(DISKS_PARAMETER).orElse(sourceVm.isPresent() ? "kept" : "new");
         var epochMatcher = EPOCH_PATTERN.matcher(text);
         if (epochMatcher.matches()) {
-            return new DiskReuse(true, Optional.of(new Epoch(Long.parseLong(epochMatcher.group(1)))), sourceVm);
+            return new DiskReuse(
+                    true, Optional.of(new Epoch(Long.parseLong(epochMatcher.group(1)))), sourceVm);
         }
         if (text.equals("new") && sourceVm.isPresent()) {
             throw new ProblemException(
@@ -68,7 +70,9 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                                                 spec.withCloudInit(
                                                         spec.cloudInit()
                                                                 .map(cloudInit ->
-                                                                        cloudInit.withDefaultInstanceId(sourceName))))
+                                                                        cloudInit
+                                                                                .withDefaultInstanceId(
+                                                                                        sourceName))))
                                         .toList(),
                                 specs.isBatch()))
                 .orElse(specs);
@@ -84,15 +88,21 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
      */
     List<OrphanedDisks> select(List<OrphanedDisks> available) {
         var candidates = available.stream().filter(orphans -> !orphans.detached()).toList();
-        return lastEpoch.map(epoch -> candidates.stream().filter(orphans -> orphans.lastEpoch().equals(epoch)).toList())
+        return lastEpoch
+                .map(epoch ->
+                        candidates.stream()
+                                .filter(orphans -> orphans.lastEpoch().equals(epoch))
+                                .toList())
                 .orElse(candidates.size() == 1 ? candidates : List.of());
     }
 
     /**
      * Returns the deleted VM's disks, except for those whose files are known to have been removed.
+     *
      * @param files the disk files of each server that responded
      */
-    static VmInput.AvailableDisks findAvailable(VmName vm, VmState state, Map<ServerName, List<DiskFile>> files) {
+    static VmInput.AvailableDisks findAvailable(
+            VmName vm, VmState state, Map<ServerName, List<DiskFile>> files) {
         return switch (state) {
             case VmState.Absent absent ->
                     new VmInput.AvailableDisks(
@@ -125,12 +135,14 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
     /**
      * Returns a warning if a new VM does not reuse the disks of an earlier VM with the same name.
      */
-    static Optional<String> unusedDisksWarning(VmState state, Map<ServerName, List<DiskFile>> files) {
+    static Optional<String> unusedDisksWarning(
+            VmState state, Map<ServerName, List<DiskFile>> files) {
         return state instanceof VmState.Present present
                         && !present.vm().spec().mirroredDiskIndexes().isEmpty()
                 ? present.vm().diskHistory().orphanedDisks().stream()
                         .filter(orphans -> !orphans.detached())
-                        .filter(orphans -> mayStillExist(present.vm().spec().name(), orphans, files))
+                        .filter(orphans ->
+                                mayStillExist(present.vm().spec().name(), orphans, files))
                         .findFirst()
                         .filter(_ -> present.vm().diskHistory().inheritedEpochs().isEmpty())
                         .map(orphans -> unusedDisksWarning(present.vm().spec(), orphans))

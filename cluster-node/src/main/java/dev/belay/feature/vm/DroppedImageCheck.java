@@ -4,10 +4,10 @@ import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.DiskFile;
 import java.util.List;
@@ -29,11 +29,15 @@ final class DroppedImageCheck {
     static List<OrphanedDisks> reusableDisks(Vm vm) {
         var attachedDisks =
                 new OrphanedDisks(
-                        vm.spec().mirroredDiskIndexes().stream().map(vm.spec().disks()::get).toList(),
+                        vm.spec().mirroredDiskIndexes().stream()
+                                .map(vm.spec().disks()::get)
+                                .toList(),
                         vm.upToDateServers(),
                         vm.diskHistory().ownedEpochs(vm.epoch()),
                         false);
-        return Stream.concat(Stream.of(attachedDisks), vm.diskHistory().orphanedDisks().stream().filter(OrphanedDisks::detached))
+        return Stream.concat(
+                        Stream.of(attachedDisks),
+                        vm.diskHistory().orphanedDisks().stream().filter(OrphanedDisks::detached))
                 .toList();
     }
 
@@ -41,7 +45,8 @@ final class DroppedImageCheck {
         return existingDisks.stream()
                 .filter(diskSet -> !diskSet.upToDateServers().isEmpty())
                 .flatMap(diskSet -> diskSet.disks().stream())
-                .anyMatch(oldDisk -> desiredSpec.disks().stream().anyMatch(disk -> dropsImage(oldDisk, disk)));
+                .anyMatch(oldDisk ->
+                        desiredSpec.disks().stream().anyMatch(disk -> dropsImage(oldDisk, disk)));
     }
 
     private static boolean dropsImage(DiskSpec oldDisk, DiskSpec disk) {
@@ -53,21 +58,29 @@ final class DroppedImageCheck {
 
     /**
      * Throws if the specification replaces a disk's image with a size below the disk's actual size.
+     *
      * @param vm the VM under whose name the files are stored
      */
     static void refuseShrinking(
-            VmSpec desiredSpec, VmName vm, List<OrphanedDisks> existingDisks, Map<ServerName, List<DiskFile>> files) {
+            VmSpec desiredSpec,
+            VmName vm,
+            List<OrphanedDisks> existingDisks,
+            Map<ServerName, List<DiskFile>> files) {
         for (var diskSet : existingDisks) {
             for (var oldDisk : diskSet.disks()) {
                 desiredSpec.disks().stream()
-                        .filter(disk -> !diskSet.upToDateServers().isEmpty() && dropsImage(oldDisk, disk))
+                        .filter(disk ->
+                                !diskSet.upToDateServers().isEmpty() && dropsImage(oldDisk, disk))
                         .forEach(disk -> refuseShrinking(disk, vm, diskSet, files));
             }
         }
     }
 
     private static void refuseShrinking(
-            DiskSpec disk, VmName vm, OrphanedDisks diskSet, Map<ServerName, List<DiskFile>> files) {
+            DiskSpec disk,
+            VmName vm,
+            OrphanedDisks diskSet,
+            Map<ServerName, List<DiskFile>> files) {
         int actualSizeMiB =
                 diskSet.upToDateServers().stream()
                         .flatMap(server -> files.getOrDefault(server, List.of()).stream())

@@ -1,9 +1,9 @@
 package dev.belay.feature.vm;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Failover;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -13,6 +13,7 @@ import java.util.stream.Stream;
 
 /**
  * The report of one failover, as a timeline.
+ *
  * @param number the failover's sequence number, or 0 for a planned migration
  * @param startedAt when the first symptom was observed
  * @param totalMs the time from the first symptom until the VM ran again; empty until then
@@ -30,12 +31,17 @@ public record FailoverView(
 
     /**
      * A step in the timeline.
+     *
      * @param afterMs the time since the first symptom. It is based on the wall clocks of different
-     * nodes, so it does not prove the order of steps.
+     *     nodes, so it does not prove the order of steps.
      * @param tookMs empty if the step has no duration
      */
     public record StepView(
-            Instant at, long afterMs, @WireName("where") String node, @WireName("what") String description, Optional<Long> tookMs) {}
+            Instant at,
+            long afterMs,
+            @WireName("where") String node,
+            @WireName("what") String description,
+            Optional<Long> tookMs) {}
 
     /** Returns the VM's completed failovers, oldest first, followed by any failover in progress. */
     static List<FailoverView> listFor(Vm vm) {

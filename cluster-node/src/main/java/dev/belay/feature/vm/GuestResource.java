@@ -1,11 +1,11 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Reauthentication;
 import dev.belay.http.ApiContext;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.Reauthentication;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.replica.GuestEndpoint;
@@ -78,7 +78,8 @@ record GuestResource(ApiContext api) implements Resource {
 
     private static HttpResponse acceptUpgrade(
             WebSocketUpgrade upgrade, GuestStreams streams, HttpRequest request) {
-        var input = Flow.of(Message.class).flatMapConcat(GuestResource::toBytes).to(streams.toGuest());
+        var input =
+                Flow.of(Message.class).flatMapConcat(GuestResource::toBytes).to(streams.toGuest());
         var output =
                 streams.fromGuest()
                         .map(bytes -> (Message) BinaryMessage.create(bytes))

@@ -34,7 +34,8 @@ record HardwareResolver(ClusterReader reader) {
      * hardware that older nodes support.
      */
     VmSpec forNewVm(VmSpec spec) {
-        var generated = generateAutomaticValues(spec, Hardware.LEGACY.withCpu(commonCpuLevel(spec)));
+        var generated =
+                generateAutomaticValues(spec, Hardware.LEGACY.withCpu(commonCpuLevel(spec)));
         boolean isWindows = spec.guestOs() == GuestOs.WINDOWS;
         boolean needsTpm =
                 isWindows
@@ -43,7 +44,8 @@ record HardwareResolver(ClusterReader reader) {
         var defaults =
                 reader.version() < HARDWARE_MIN_CLUSTER_VERSION
                         ? Hardware.LEGACY
-                        : generated.withRng(Optional.of(true))
+                        : generated
+                                .withRng(Optional.of(true))
                                 .withTpm(Optional.of(needsTpm))
                                 .withGenerationId(generated.generationId().filter(_ -> isWindows));
         // A generation ID in the request comes from a backup or another VM. It must not be reused,
@@ -54,7 +56,8 @@ record HardwareResolver(ClusterReader reader) {
                                 spec.hardware()
                                         .generationId()
                                         .map(id -> id.equals(Hardware.NONE) ? id : Hardware.AUTO));
-        return applyAndValidate(spec, requested.resolve(defaults, generated), VmSpec.of(spec.name(), 0));
+        return applyAndValidate(
+                spec, requested.resolve(defaults, generated), VmSpec.of(spec.name(), 0));
     }
 
     /**
@@ -64,16 +67,27 @@ record HardwareResolver(ClusterReader reader) {
     VmSpec forCopy(VmSpec spec) {
         return BootOrder.withoutDetached(spec)
                 .withHardware(
-                        spec.hardware().withFlags(commonCpuFlags(spec).restorableFlags()).withoutDefaults());
+                        spec.hardware()
+                                .withFlags(commonCpuFlags(spec).restorableFlags())
+                                .withoutDefaults());
     }
 
     VmSpec forChange(VmSpec desiredSpec, VmSpec currentSpec) {
         return applyAndValidate(
-                desiredSpec, desiredSpec.hardware().resolve(currentSpec.hardware(), generateAutomaticValues(desiredSpec, currentSpec.hardware())), currentSpec);
+                desiredSpec,
+                desiredSpec
+                        .hardware()
+                        .resolve(
+                                currentSpec.hardware(),
+                                generateAutomaticValues(desiredSpec, currentSpec.hardware())),
+                currentSpec);
     }
 
     static VmSpec withDevicesOf(VmSpec desiredSpec, VmSpec currentSpec) {
-        return DeviceIdentity.resolve(desiredSpec, currentSpec, number -> NicAddresses.generateMac(desiredSpec.name(), number));
+        return DeviceIdentity.resolve(
+                desiredSpec,
+                currentSpec,
+                number -> NicAddresses.generateMac(desiredSpec.name(), number));
     }
 
     static VmSpec requireValidDevices(VmSpec spec, VmSpec currentSpec) {
@@ -108,8 +122,11 @@ record HardwareResolver(ClusterReader reader) {
         return new CommonCpuFlags(spec, qemuInfoOfAllowedServers(spec));
     }
 
-    private static VmSpec applyAndValidate(VmSpec desiredSpec, Hardware hardware, VmSpec currentSpec) {
-        return requireValidDevices(withDevicesOf(desiredSpec.withResolvedHardware(hardware), currentSpec), currentSpec);
+    private static VmSpec applyAndValidate(
+            VmSpec desiredSpec, Hardware hardware, VmSpec currentSpec) {
+        return requireValidDevices(
+                withDevicesOf(desiredSpec.withResolvedHardware(hardware), currentSpec),
+                currentSpec);
     }
 
     /**
@@ -123,7 +140,8 @@ record HardwareResolver(ClusterReader reader) {
                         .withUuid(Optional.of(UUID.randomUUID().toString()))
                         .withGenerationId(Optional.of(UUID.randomUUID().toString()));
         return generated.withFlags(
-                commonCpuFlags(spec.withHardware(spec.hardware().resolve(base, generated))).automaticFlags());
+                commonCpuFlags(spec.withHardware(spec.hardware().resolve(base, generated)))
+                        .automaticFlags());
     }
 
     private Optional<String> commonCpuLevel(VmSpec spec) {

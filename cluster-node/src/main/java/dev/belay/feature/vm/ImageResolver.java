@@ -6,10 +6,10 @@ import dev.belay.decision.image.Images;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
 import dev.belay.input.FieldReader;
-import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.ClusterImage;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.FieldError;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecReader;
 import java.util.ArrayList;
@@ -29,19 +29,30 @@ record ImageResolver(Images images) {
 
     /**
      * Returns the specification with its image names resolved.
+     *
      * @param currentSpec the VM's current specification, or empty for a new VM. An existing VM
-     * keeps its images even if their names have since been reassigned.
+     *     keeps its images even if their names have since been reassigned.
      */
     VmSpec resolve(VmSpec desiredSpec, Optional<VmSpec> currentSpec) {
         var errors = new ArrayList<FieldError>();
         var currentFiles = currentSpec.stream().flatMap(VmSpec::files).toList();
         var disks = new ArrayList<DiskSpec>();
         for (int i = 0; i < desiredSpec.disks().size(); i++) {
-            disks.add(resolveDisk(desiredSpec.disks().get(i), "disks[%d]".formatted(i), currentFiles, errors));
+            disks.add(
+                    resolveDisk(
+                            desiredSpec.disks().get(i),
+                            "disks[%d]".formatted(i),
+                            currentFiles,
+                            errors));
         }
         var drives = new ArrayList<CdromSpec>();
         for (int i = 0; i < desiredSpec.cdroms().size(); i++) {
-            drives.add(resolveDrive(desiredSpec.cdroms().get(i), "cdroms[%d]".formatted(i), currentFiles, errors));
+            drives.add(
+                    resolveDrive(
+                            desiredSpec.cdroms().get(i),
+                            "cdroms[%d]".formatted(i),
+                            currentFiles,
+                            errors));
         }
         if (!errors.isEmpty()) {
             throw RequestBody.invalid(Code.INVALID_SPEC, errors);
@@ -49,7 +60,8 @@ record ImageResolver(Images images) {
         return desiredSpec.withDisks(disks).withCdroms(drives);
     }
 
-    private DiskSpec resolveDisk(DiskSpec disk, String field, List<String> currentFiles, List<FieldError> errors) {
+    private DiskSpec resolveDisk(
+            DiskSpec disk, String field, List<String> currentFiles, List<FieldError> errors) {
         var name = disk.path().filter(ClusterImage::isClusterImage);
         if (name.isEmpty()) {
             return disk;
@@ -88,12 +100,14 @@ record ImageResolver(Images images) {
         return new CdromSpec(drive.name(), Optional.of(reference));
     }
 
-    private String findReference(String name, String field, List<String> currentFiles, List<FieldError> errors) {
+    private String findReference(
+            String name, String field, List<String> currentFiles, List<FieldError> errors) {
         return Stream.concat(
                         currentFiles.stream()
                                 .filter(ClusterImage::isClusterImage)
                                 .filter(file ->
-                                        file.equals(name) || ClusterImage.displayName(file).equals(name)),
+                                        file.equals(name)
+                                                || ClusterImage.displayName(file).equals(name)),
                         images.find(name).map(ClusterImage::reference).stream())
                 .findFirst()
                 .orElseGet(() -> {

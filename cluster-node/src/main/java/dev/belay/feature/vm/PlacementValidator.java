@@ -3,10 +3,10 @@ package dev.belay.feature.vm;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.model.FieldError;
 import dev.belay.model.ServerName;
@@ -55,7 +55,9 @@ record PlacementValidator(ClusterReader reader) {
                         new FieldError(
                                 "placement.%s[%d]".formatted(field, i),
                                 "expected one of the cluster's servers (%s), but got '%s'"
-                                        .formatted(String.join(", ", servers), requestedServers.get(i))))
+                                        .formatted(
+                                                String.join(", ", servers),
+                                                requestedServers.get(i))))
                 .toList();
     }
 
@@ -63,7 +65,8 @@ record PlacementValidator(ClusterReader reader) {
     void requireEligibleServer(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var obstaclesByServer = obstacles(spec, reports);
         // If no server responded, no obstacle is known, and the VM waits for a server to come up.
-        if (obstaclesByServer.isEmpty() || obstaclesByServer.values().stream().anyMatch(List::isEmpty)) {
+        if (obstaclesByServer.isEmpty()
+                || obstaclesByServer.values().stream().anyMatch(List::isEmpty)) {
             return;
         }
         var explanation = String.join(" ", groupByMessage(obstaclesByServer));
@@ -100,8 +103,8 @@ record PlacementValidator(ClusterReader reader) {
     /** Formats the messages, combining servers whose messages are identical. */
     private static List<String> groupByMessage(Map<String, List<String>> messagesByServer) {
         var serversByMessages = new LinkedHashMap<List<String>, List<String>>();
-        messagesByServer.forEach(
-                (server, messages) -> serversByMessages.computeIfAbsent(messages, _ -> new ArrayList<>()).add(server));
+        messagesByServer.forEach((server, messages) ->
+                serversByMessages.computeIfAbsent(messages, _ -> new ArrayList<>()).add(server));
         return serversByMessages.entrySet().stream()
                 .map(group ->
                         String.join(", ", group.getValue())
@@ -112,13 +115,16 @@ record PlacementValidator(ClusterReader reader) {
                 .toList();
     }
 
-    private TreeMap<String, List<String>> obstacles(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
+    private TreeMap<String, List<String>> obstacles(
+            VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var view = reader.view();
         var obstacles = new TreeMap<String, List<String>>();
         reports.forEach((server, report) -> {
             if (spec.placement().allows(server)) {
                 var problems = new ArrayList<>(report.problems());
-                view.server(server).flatMap(serverView -> memoryShortfall(spec, serverView)).ifPresent(problems::add);
+                view.server(server)
+                        .flatMap(serverView -> memoryShortfall(spec, serverView))
+                        .ifPresent(problems::add);
                 obstacles.put(server.value(), List.copyOf(problems));
             }
         });

@@ -28,9 +28,11 @@ final class ReplacedDisks {
      */
     static OrphanedDisks of(Vm vm, Optional<Vm> vmBeforeRevert) {
         var name = vm.spec().name();
-        return vmBeforeRevert.flatMap(previous ->
+        return vmBeforeRevert
+                .flatMap(previous ->
                         DiskChange.orphanedDisksAfterDeletion(previous).stream()
-                                .filter(disks -> !previous.diskHistory().orphanedDisks().contains(disks))
+                                .filter(disks ->
+                                        !previous.diskHistory().orphanedDisks().contains(disks))
                                 .findFirst())
                 .filter(vm.diskHistory().orphanedDisks()::contains)
                 .orElseThrow(() ->
@@ -42,11 +44,13 @@ final class ReplacedDisks {
     }
 
     /** Throws unless at least one reachable server has up-to-date files for all of the disks. */
-    static void requireFiles(VmName vm, OrphanedDisks disks, Map<ServerName, List<DiskFile>> files) {
+    static void requireFiles(
+            VmName vm, OrphanedDisks disks, Map<ServerName, List<DiskFile>> files) {
         for (var server : disks.upToDateServers()) {
             long foundCount =
                     files.getOrDefault(server, List.of()).stream()
-                            .filter(file -> file.vm().equals(vm) && DiskFileView.containsFile(disks, file))
+                            .filter(file ->
+                                    file.vm().equals(vm) && DiskFileView.containsFile(disks, file))
                             .map(DiskFile::disk)
                             .distinct()
                             .count();
@@ -75,21 +79,28 @@ final class ReplacedDisks {
      * Adds a warning for each new disk that reuses the name of an older disk but does not get that
      * disk's data.
      */
-    static VmCreationHandler.ValidatedSpec withReusedNameWarnings(Vm vm, VmCreationHandler.ValidatedSpec validated) {
+    static VmCreationHandler.ValidatedSpec withReusedNameWarnings(
+            Vm vm, VmCreationHandler.ValidatedSpec validated) {
         var changedSpec = validated.spec();
         var warnings = new ArrayList<>(validated.warnings());
         for (var name : diskNamesOnlyIn(changedSpec, vm.spec())) {
             var orphansWithSameName =
                     vm.diskHistory().orphanedDisks().stream()
                             .filter(orphans ->
-                                    orphans.disks().stream().anyMatch(disk -> disk.name().equals(name)))
+                                    orphans.disks().stream()
+                                            .anyMatch(disk -> disk.name().equals(name)))
                             .toList();
             if (!orphansWithSameName.isEmpty()
                     && orphansWithSameName.stream()
-                            .noneMatch(orphans -> orphans.detached() && vm.diskHistory().owns(orphans.lastEpoch()))) {
+                            .noneMatch(orphans ->
+                                    orphans.detached()
+                                            && vm.diskHistory().owns(orphans.lastEpoch()))) {
                 warnings.add(
                         "Disk '%1$s' is a new disk. The data of the earlier '%1$s' was set aside on %2$s by a revert, restore or deletion. Find its files with belay vm disks %3$s, or undo a revert with belay vm revert %3$s --undo."
-                                .formatted(name, describeServers(orphansWithSameName.getFirst()), changedSpec.name()));
+                                .formatted(
+                                        name,
+                                        describeServers(orphansWithSameName.getFirst()),
+                                        changedSpec.name()));
             }
         }
         return new VmCreationHandler.ValidatedSpec(changedSpec, warnings);
@@ -102,6 +113,8 @@ final class ReplacedDisks {
     }
 
     private static String describeServers(OrphanedDisks disks) {
-        return disks.upToDateServers().stream().map(ServerName::value).collect(Collectors.joining(" and "));
+        return disks.upToDateServers().stream()
+                .map(ServerName::value)
+                .collect(Collectors.joining(" and "));
     }
 }

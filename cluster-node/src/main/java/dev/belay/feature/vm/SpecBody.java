@@ -17,8 +17,9 @@ final class SpecBody {
 
     /**
      * The specifications in a request body.
+     *
      * @param isBatch whether the body was a list or had multiple documents, in which case the
-     * response is a list
+     *     response is a list
      */
     record Specs(List<VmSpec> specs, boolean isBatch) {}
 
@@ -27,7 +28,8 @@ final class SpecBody {
         return switch (SpecParser.parse(RequestBody.text(body, EXPECTED_CONTENT), syntax)) {
             case SpecParser.Parsed(var spec) -> new Specs(List.of(spec), false);
             case SpecParser.ParsedList(var specs) -> new Specs(specs, true);
-            case SpecParser.Malformed(var reason) -> throw RequestBody.malformed(EXPECTED_CONTENT, reason);
+            case SpecParser.Malformed(var reason) ->
+                    throw RequestBody.malformed(EXPECTED_CONTENT, reason);
             case SpecParser.InvalidFields(var errors) ->
                     throw RequestBody.invalid(Code.INVALID_SPEC, errors);
         };
@@ -59,7 +61,8 @@ final class SpecBody {
     /** Returns whether any specification in the body sets the field. */
     static boolean hasField(HttpEntity.Strict body, String field) {
         return SpecParser.vmObjects(
-                        RequestBody.text(body, EXPECTED_CONTENT), RequestBody.syntax(body.getContentType()))
+                        RequestBody.text(body, EXPECTED_CONTENT),
+                        RequestBody.syntax(body.getContentType()))
                 .anyMatch(node -> node.hasNonNull(field));
     }
 }

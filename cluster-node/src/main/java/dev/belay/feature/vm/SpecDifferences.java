@@ -1,9 +1,9 @@
 package dev.belay.feature.vm;
 
-import dev.belay.model.WireName;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.http.Json;
 import dev.belay.input.FieldReader;
+import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecFields;
 import java.util.ArrayList;
@@ -17,9 +17,11 @@ final class SpecDifferences {
 
     /**
      * A field whose values differ. A JSON null means that the field is not set.
+     *
      * @param field the field's path in the specification, such as {@code disks[0].format}
      */
-    record Difference(String field, @WireName("is") JsonNode actual, @WireName("wished") JsonNode requested) {
+    record Difference(
+            String field, @WireName("is") JsonNode actual, @WireName("wished") JsonNode requested) {
         String describe() {
             return "%s is %s (requested: %s)".formatted(field, format(actual), format(requested));
         }
@@ -27,13 +29,18 @@ final class SpecDifferences {
         private static String format(JsonNode value) {
             return value.isNull()
                     ? "not set"
-                    : FieldReader.toDisplayText(value.isValueNode() ? value.asText() : value.toString(), 200);
+                    : FieldReader.toDisplayText(
+                            value.isValueNode() ? value.asText() : value.toString(), 200);
         }
     }
 
     static List<Difference> between(VmSpec existing, VmSpec requested) {
         var differences = new ArrayList<Difference>();
-        compare("", SpecFields.of(existing), SpecFields.of(fillDefaults(requested, existing)), differences);
+        compare(
+                "",
+                SpecFields.of(existing),
+                SpecFields.of(fillDefaults(requested, existing)),
+                differences);
         return differences;
     }
 
@@ -42,7 +49,8 @@ final class SpecDifferences {
      */
     private static VmSpec fillDefaults(VmSpec requested, VmSpec existing) {
         var resolved =
-                requested.withResolvedHardware(requested.hardware().resolve(existing.hardware(), existing.hardware()));
+                requested.withResolvedHardware(
+                        requested.hardware().resolve(existing.hardware(), existing.hardware()));
         var existingDisks = existing.disks();
         return HardwareResolver.withDevicesOf(resolved, existing)
                 .withScreen(resolved.screen().or(existing::screen))
@@ -74,9 +82,16 @@ final class SpecDifferences {
                             actual.path(name),
                             requested.path(name),
                             differences));
-        } else if (actual.isArray() && requested.isArray() && !isStringArray(actual) && !isStringArray(requested)) {
+        } else if (actual.isArray()
+                && requested.isArray()
+                && !isStringArray(actual)
+                && !isStringArray(requested)) {
             for (int i = 0; i < Math.max(actual.size(), requested.size()); i++) {
-                compare("%s[%d]".formatted(field, i), actual.path(i), requested.path(i), differences);
+                compare(
+                        "%s[%d]".formatted(field, i),
+                        actual.path(i),
+                        requested.path(i),
+                        differences);
             }
         } else {
             differences.add(new Difference(field, orNull(actual), orNull(requested)));

@@ -5,8 +5,8 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.input.Amounts;
 import dev.belay.input.FieldReader;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.FieldError;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
@@ -23,9 +23,10 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
  * A partial update of a VM's specification. Omitted fields keep their values.
+ *
  * @param diskSizes the new sizes in MiB, by disk name
  * @param secureBoot2023 whether to add Microsoft's 2023 Secure Boot certificates if they are
- * missing
+ *     missing
  * @param labelUpdate applies the new description, tags, start order and anti-affinity group
  */
 record SpecPatch(
@@ -92,7 +93,8 @@ record SpecPatch(
         };
     }
 
-    private static Optional<Integer> optionalNumber(FieldReader fields, String name, int min, int max) {
+    private static Optional<Integer> optionalNumber(
+            FieldReader fields, String name, int min, int max) {
         int value = fields.number(name, min, max, Optional.of(min));
         return Optional.of(value).filter(_ -> fields.has(name));
     }
@@ -113,7 +115,8 @@ record SpecPatch(
                     Problem.Code.INVALID_BODY,
                     List.of(new FieldError("secureBoot2023", "requires firmware: uefi-secure")));
         }
-        return labelUpdate.apply(spec)
+        return labelUpdate
+                .apply(spec)
                 .withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
                 .withBootOrder(bootOrder.isEmpty() ? spec.bootOrder() : bootOrder)
                 .withCpus(cpus.orElse(spec.cpus()))
@@ -123,7 +126,10 @@ record SpecPatch(
     }
 
     private static void requireResizable(VmSpec spec, String diskName) {
-        var match = spec.disks().stream().filter(candidate -> candidate.name().equals(diskName)).findFirst();
+        var match =
+                spec.disks().stream()
+                        .filter(candidate -> candidate.name().equals(diskName))
+                        .findFirst();
         if (match.isEmpty()) {
             throw refusal(
                     "VM '%s' has no disk '%s' (available: %s)"
@@ -152,10 +158,13 @@ record SpecPatch(
     }
 
     private static ProblemException refusal(String reason) {
-        return RequestBody.invalid(Problem.Code.INVALID_BODY, List.of(new FieldError("disks", reason)));
+        return RequestBody.invalid(
+                Problem.Code.INVALID_BODY, List.of(new FieldError("disks", reason)));
     }
 
     private DiskSpec withNewSize(DiskSpec disk) {
-        return diskSizes.containsKey(disk.name()) ? disk.withSizeMiB(diskSizes.get(disk.name())) : disk;
+        return diskSizes.containsKey(disk.name())
+                ? disk.withSizeMiB(diskSizes.get(disk.name()))
+                : disk;
     }
 }

@@ -1,21 +1,21 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
-import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
-import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.RunRight;
 import dev.belay.os.Failures;
 import dev.belay.server.ServerQueryHandler;
@@ -46,7 +46,8 @@ record VerifyResource(ApiContext api) implements Resource {
         var progress =
                 ReplyAwaiter.getOrThrow(
                         startReply,
-                        ReplyAwaiter.asConflict("Check the VM's status: belay vm show %s.".formatted(vm)));
+                        ReplyAwaiter.asConflict(
+                                "Check the VM's status: belay vm show %s.".formatted(vm)));
         return Responses.progress(
                 api.tasks().track("verifyVm", "Verify " + vm, Optional.of(vm), progress));
     }
@@ -66,7 +67,10 @@ record VerifyResource(ApiContext api) implements Resource {
             return secondaryReply;
         }
         var jobRecorder = new DiskJobRecorder(api.reader(), api.entities());
-        return mergeStreams(secondaryStream, jobRecorder.recordIfStarted(startOnServer(primary, repair), DiskJob.Kind.VERIFICATION, primary));
+        return mergeStreams(
+                secondaryStream,
+                jobRecorder.recordIfStarted(
+                        startOnServer(primary, repair), DiskJob.Kind.VERIFICATION, primary));
     }
 
     /**
@@ -83,8 +87,13 @@ record VerifyResource(ApiContext api) implements Resource {
                 api.servers()
                         .open(
                                 runRight.server(),
-                                replyTo -> new ServerQueryHandler.VerifyDisks(runRight, repair, replyTo));
-        var reply = awaitServerReply(runRight, Handlers.withTimeout(pendingReply, api.limits().requestTimeout()));
+                                replyTo ->
+                                        new ServerQueryHandler.VerifyDisks(
+                                                runRight, repair, replyTo));
+        var reply =
+                awaitServerReply(
+                        runRight,
+                        Handlers.withTimeout(pendingReply, api.limits().requestTimeout()));
         return reply.map(ProgressChannel::decode);
     }
 
@@ -102,7 +111,9 @@ record VerifyResource(ApiContext api) implements Resource {
         try {
             return Handlers.await(reply);
         } catch (RuntimeException e) {
-            throw Failures.unwrap(e) instanceof TimeoutException ? new ProblemException(timeoutProblem) : e;
+            throw Failures.unwrap(e) instanceof TimeoutException
+                    ? new ProblemException(timeoutProblem)
+                    : e;
         }
     }
 

@@ -1,21 +1,21 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.placement.DeviceIdentity;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
+import dev.belay.decision.vm.placement.DeviceIdentity;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.http.Responses;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
-import dev.belay.model.spec.CdromSpec;
+import dev.belay.http.Responses;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.FieldError;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
 import java.util.ArrayList;
@@ -32,8 +32,9 @@ import org.jspecify.annotations.Nullable;
 record VmChangeHandler(VmCreationHandler creationHandler) {
     /**
      * A parsed request body.
+     *
      * @param hasLevel whether the body specifies a protection level; if not, the VM keeps its
-     * current level
+     *     current level
      */
     record ChangeRequest(VmSpec spec, boolean hasLevel) {
         /**
@@ -92,7 +93,8 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     HttpResponse apply(Present vm, VmSpec requested) {
-        return creationHandler.pins()
+        return creationHandler
+                .pins()
                 .withPinned(
                         List.of(withoutUnneededImages(vm.vm(), requested)),
                         () -> change(vm, requested));
@@ -116,8 +118,12 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                 ReplacedDisks.withReusedNameWarnings(
                         vm.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
         var state =
-                creationHandler.sender()
-                        .send(current.name(), new VmInput.ChangeSpec(withAllWarnings.spec(), Optional.of(current)));
+                creationHandler
+                        .sender()
+                        .send(
+                                current.name(),
+                                new VmInput.ChangeSpec(
+                                        withAllWarnings.spec(), Optional.of(current)));
         return Responses.json(
                 202,
                 VmView.of(current.name(), state, creationHandler.reader().view())
@@ -136,7 +142,10 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                         .toList();
         var server = RunRights.current(vm).map(RunRight::server);
         if (!newIsos.isEmpty() && server.isPresent()) {
-            refuseMissingIsos(server.get(), newIsos, creationHandler.queries().checkEligibility(spec).get(server.get()));
+            refuseMissingIsos(
+                    server.get(),
+                    newIsos,
+                    creationHandler.queries().checkEligibility(spec).get(server.get()));
         }
     }
 
@@ -184,9 +193,11 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                                         .withLatencyBudgetMillis(current.latencyBudgetMillis())
                                         .withShutdown(current.shutdown()));
         if (hasSameRequirements) {
-            return new VmCreationHandler.ValidatedSpec(desired, creationHandler.unknownPredecessorWarnings(desired, List.of()));
+            return new VmCreationHandler.ValidatedSpec(
+                    desired, creationHandler.unknownPredecessorWarnings(desired, List.of()));
         }
-        var validated = creationHandler.validate(desired, withoutUnneededImages(vm, desired), List.of());
+        var validated =
+                creationHandler.validate(desired, withoutUnneededImages(vm, desired), List.of());
         creationHandler.checkDiskSizes(validated.spec());
         return validated;
     }
@@ -204,7 +215,8 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                                 initializedDisks.stream()
                                                 .anyMatch(oldDisk ->
                                                         disk.sizeMiB() >= oldDisk.sizeMiB()
-                                                                && oldDisk.withSizeMiB(disk.sizeMiB())
+                                                                && oldDisk.withSizeMiB(
+                                                                                disk.sizeMiB())
                                                                         .equals(disk))
                                         ? disk.withoutPath()
                                         : disk)

@@ -1,24 +1,23 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
-import java.util.stream.IntStream;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.decision.vm.placement.ResourceConflicts;
 import dev.belay.decision.vm.placement.ResourceConflicts.VmResources;
 import dev.belay.decision.vm.placement.StartOrder;
-import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.http.Responses;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.ExceptionMapper;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
+import dev.belay.http.Responses;
 import dev.belay.model.FieldError;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -34,6 +33,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -44,8 +44,9 @@ import org.apache.pekko.http.javadsl.model.headers.Location;
 /**
  * Creates one VM or a batch of VMs. A batch is rolled back if any creation fails, and none of its
  * VMs starts until all of them exist.
+ *
  * @param maxVms the cluster's VM limit; concurrent requests to different nodes may exceed it
- * slightly
+ *     slightly
  */
 record VmCreationHandler(
         ClusterReader reader,
@@ -79,7 +80,14 @@ record VmCreationHandler(
     record AlreadyExists(Present vm) implements Plan {}
 
     HttpResponse create(HttpRequest request) {
-        var query = QueryParameters.of(request, "start", "ifMissing", "dryRun", DiskReuse.DISKS_PARAMETER, DiskReuse.SOURCE_VM_PARAMETER);
+        var query =
+                QueryParameters.of(
+                        request,
+                        "start",
+                        "ifMissing",
+                        "dryRun",
+                        DiskReuse.DISKS_PARAMETER,
+                        DiskReuse.SOURCE_VM_PARAMETER);
         var diskReuse = DiskReuse.of(query);
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
@@ -90,7 +98,8 @@ record VmCreationHandler(
                                         (HttpEntity.Strict) request.entity(),
                                         new HardwareResolver(reader))));
         var accessibleVms = caller.accessibleVms(reader);
-        body.specs().forEach(spec -> caller.requirePermitted(spec, Optional.empty(), accessibleVms));
+        body.specs()
+                .forEach(spec -> caller.requirePermitted(spec, Optional.empty(), accessibleVms));
         diskReuse.sourceVm().ifPresent(caller::requireAccess);
         enforceVmLimit(body.specs());
         if (query.flag("dryRun", false)) {
@@ -126,10 +135,13 @@ record VmCreationHandler(
         var plans =
                 Handlers.mapInParallel(
                         body.specs(),
-                        spec -> prefixErrorWithVmName(spec, body, () -> plan(spec, body.specs(), ifMissing)));
+                        spec ->
+                                prefixErrorWithVmName(
+                                        spec, body, () -> plan(spec, body.specs(), ifMissing)));
         return body.isBatch()
                 ? Responses.json(201, createBatch(plans, start, diskReuse))
-                : createSingle(body.specs().getFirst(), plans.getFirst(), start, ifMissing, diskReuse);
+                : createSingle(
+                        body.specs().getFirst(), plans.getFirst(), start, ifMissing, diskReuse);
     }
 
     /** Validates specifications one at a time, on behalf of {@link VmCreator}. */
@@ -137,7 +149,8 @@ record VmCreationHandler(
         enforceVmLimit(requested);
         var specs = new SpecBody.Specs(requested, requested.size() > 1);
         return SequentialChecks.runAll(
-                requested, spec -> prefixErrorWithVmName(spec, specs, () -> plan(spec, requested, false)));
+                requested,
+                spec -> prefixErrorWithVmName(spec, specs, () -> plan(spec, requested, false)));
     }
 
     List<VmView> createStopped(List<VmSpec> requested) {
@@ -149,7 +162,9 @@ record VmCreationHandler(
     private SpecBody.Specs resolveImages(SpecBody.Specs requested) {
         var imageResolver = ImageResolver.of(reader);
         return new SpecBody.Specs(
-                requested.specs().stream().map(spec -> imageResolver.resolve(spec, findSpec(spec.name()))).toList(),
+                requested.specs().stream()
+                        .map(spec -> imageResolver.resolve(spec, findSpec(spec.name())))
+                        .toList(),
                 requested.isBatch());
     }
 
@@ -165,7 +180,8 @@ record VmCreationHandler(
         if (existingVms.size() + requested.size() <= maxVms) {
             return;
         }
-        var names = existingVms.stream().map(vm -> vm.vm().spec().name()).collect(Collectors.toSet());
+        var names =
+                existingVms.stream().map(vm -> vm.vm().spec().name()).collect(Collectors.toSet());
         if (names.size() + requested.stream().filter(vm -> !names.contains(vm.name())).count()
                 > maxVms) {
             throw new ProblemException(
@@ -181,7 +197,8 @@ record VmCreationHandler(
             return work.get();
         } catch (ProblemException e) {
             throw body.isBatch()
-                    ? new ProblemException(e.problem().wrapDetail("VM '%s': ".formatted(spec.name()), ""))
+                    ? new ProblemException(
+                            e.problem().wrapDetail("VM '%s': ".formatted(spec.name()), ""))
                     : e;
         }
     }
@@ -205,9 +222,13 @@ record VmCreationHandler(
                         spec.vapic()
                                 .or(() ->
                                         Optional.of(false)
-                                                .filter(_ -> reader.version() >= VAPIC_MIN_CLUSTER_VERSION)))
+                                                .filter(_ ->
+                                                        reader.version()
+                                                                >= VAPIC_MIN_CLUSTER_VERSION)))
                 .withDefaultNetworkRefresh(
-                        Optional.of(true).filter(_ -> reader.version() >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
+                        Optional.of(true)
+                                .filter(_ ->
+                                        reader.version() >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
     }
 
     /**
@@ -252,15 +273,17 @@ record VmCreationHandler(
 
     /**
      * Validates a specification and fills in missing disk formats.
+     *
      * @param specForServers the version that is sent to the servers for checking. It omits images
-     * that the VM no longer reads.
+     *     that the VM no longer reads.
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         refuseConflicts(spec, batch);
         new HardwareResolver(reader).requireSupported(spec);
         var reports = queries.checkEligibility(specForServers);
         placementValidator.requireEligibleServer(spec, reports);
-        return new ValidatedSpec(DiskFormatResolver.resolve(spec, reports), warnings(spec, batch, reports));
+        return new ValidatedSpec(
+                DiskFormatResolver.resolve(spec, reports), warnings(spec, batch, reports));
     }
 
     void refuseConflicts(VmSpec spec, List<VmSpec> batch) {
@@ -321,7 +344,8 @@ record VmCreationHandler(
                                 spec, Stream.concat(otherSpecs, batch.stream()), caller),
                         ResourceConflicts.warnings(spec, reader.vms()),
                         CloudInitReader.warnings(spec),
-                        new HardwareResolver(reader).commonCpuFlags(spec).warning().stream().toList(),
+                        new HardwareResolver(reader)
+                                .commonCpuFlags(spec).warning().stream().toList(),
                         unknownPredecessorWarnings(spec, batch),
                         PlacementValidator.warnings(spec, reports))
                 .flatMap(List::stream)
@@ -336,10 +360,10 @@ record VmCreationHandler(
         VmLevels.unsupportedReason(spec)
                 .ifPresent(reason -> {
                     throw new ProblemException(
-                            VmResource.unsupported(ReplyAwaiter.asSentence(reason) + VmResource.NOTHING_CHANGED));
+                            VmResource.unsupported(
+                                    ReplyAwaiter.asSentence(reason) + VmResource.NOTHING_CHANGED));
                 });
     }
-
 
     private HttpResponse createSingle(
             VmSpec requested, Plan plan, boolean start, boolean ifMissing, DiskReuse diskReuse) {
@@ -356,7 +380,9 @@ record VmCreationHandler(
             // Another client, or an earlier attempt of this request, has taken the name since
             // validation.
             var existing = lookUp(requested.name()).orElseThrow(() -> e);
-            return Responses.json(200, execute(planForExisting(existing, requested, ifMissing), false, diskReuse));
+            return Responses.json(
+                    200,
+                    execute(planForExisting(existing, requested, ifMissing), false, diskReuse));
         }
     }
 
@@ -382,7 +408,8 @@ record VmCreationHandler(
         var state = requireCurrentState(sourceVm);
         var files = Handlers.await(pendingFiles);
         var available = DiskReuse.findAvailable(sourceVm, state, files);
-        DroppedImageCheck.refuseShrinking(spec, sourceVm, diskReuse.select(available.orphanedDisks()), files);
+        DroppedImageCheck.refuseShrinking(
+                spec, sourceVm, diskReuse.select(available.orphanedDisks()), files);
         return diskReuse.createCommand(spec, start, available);
     }
 
@@ -392,9 +419,11 @@ record VmCreationHandler(
      */
     void checkDiskSizes(VmSpec desired) {
         var existing = lookUp(desired.name());
-        var existingDisks = existing.map(vm -> DroppedImageCheck.reusableDisks(vm.vm())).orElse(List.of());
+        var existingDisks =
+                existing.map(vm -> DroppedImageCheck.reusableDisks(vm.vm())).orElse(List.of());
         if (DroppedImageCheck.dropsAnyImage(desired, existingDisks)) {
-            DroppedImageCheck.refuseShrinking(desired, desired.name(), existingDisks, queries.diskFiles());
+            DroppedImageCheck.refuseShrinking(
+                    desired, desired.name(), existingDisks, queries.diskFiles());
         }
     }
 
@@ -404,18 +433,19 @@ record VmCreationHandler(
      */
     private VmView view(ValidatedSpec validated, VmState state) {
         var view = VmView.of(validated.spec().name(), state, reader.view());
-        boolean hasOrphanedDisks = state instanceof Present vm && !vm.vm().diskHistory().orphanedDisks().isEmpty();
+        boolean hasOrphanedDisks =
+                state instanceof Present vm && !vm.vm().diskHistory().orphanedDisks().isEmpty();
         var diskWarnings =
                 hasOrphanedDisks
                         ? DiskReuse.unusedDisksWarning(state, queries.diskFiles()).stream()
                         : Stream.<String>empty();
-        return view.withWarnings(Stream.concat(diskWarnings, validated.warnings().stream()).toList());
+        return view.withWarnings(
+                Stream.concat(diskWarnings, validated.warnings().stream()).toList());
     }
 
     private VmView view(Present vm) {
         return VmView.of(vm, reader.view(), Optional.empty(), Optional.of(true));
     }
-
 
     private List<VmView> createBatch(List<Plan> plans, boolean start, DiskReuse diskReuse) {
         var creations = Handlers.runAll(plans, plan -> execute(plan, false, diskReuse));
@@ -437,7 +467,8 @@ record VmCreationHandler(
                             validated,
                             start
                                     ? sender.send(validated.spec().name(), new VmInput.Start())
-                                    : Handlers.await(entities.lookUp(validated.spec().name())).state());
+                                    : Handlers.await(entities.lookUp(validated.spec().name()))
+                                            .state());
         };
     }
 
@@ -467,7 +498,8 @@ record VmCreationHandler(
                         .mapToObj(i -> createdVms.get(i).value())
                         .toList();
         return failure instanceof ProblemException e
-                ? new ProblemException(e.problem().wrapDetail("", describeRollback(undeletedVms, uncertainVms)))
+                ? new ProblemException(
+                        e.problem().wrapDetail("", describeRollback(undeletedVms, uncertainVms)))
                 : failure;
     }
 

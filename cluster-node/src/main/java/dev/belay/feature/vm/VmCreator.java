@@ -1,10 +1,10 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
+import dev.belay.http.Handlers;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
@@ -48,7 +48,9 @@ public final class VmCreator {
         var pendingFiles = Handlers.start(creationHandler.queries()::diskFiles);
         var state = creationHandler.requireCurrentState(vm);
         if (state instanceof VmState.Present existing) {
-            state = new VmState.Absent(existing.vm().epoch(), existing.vm().diskHistory().orphanedDisks());
+            state =
+                    new VmState.Absent(
+                            existing.vm().epoch(), existing.vm().diskHistory().orphanedDisks());
         }
         return DiskReuse.findAvailable(vm, state, Handlers.await(pendingFiles));
     }

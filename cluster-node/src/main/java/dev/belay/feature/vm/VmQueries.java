@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -10,6 +9,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
+import dev.belay.http.Handlers;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -49,7 +49,9 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(8);
     static final EligibilityReport NO_RESPONSE =
             new EligibilityReport(
-                    List.of("no response within %d s".formatted(ServerQueries.DEFAULT_TIMEOUT.toSeconds())),
+                    List.of(
+                            "no response within %d s"
+                                    .formatted(ServerQueries.DEFAULT_TIMEOUT.toSeconds())),
                     List.of(),
                     Map.of());
 
@@ -69,7 +71,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         return reachableServers.stream()
                 .collect(
                         Collectors.toMap(
-                                server -> server, server -> replies.getOrDefault(server, NO_RESPONSE)));
+                                server -> server,
+                                server -> replies.getOrDefault(server, NO_RESPONSE)));
     }
 
     /** Returns the files of mirrored disks on each server that responds. */
@@ -96,7 +99,10 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     Optional<LockstepStatistics> lockstepStatistics(Present vm) {
         var reply =
                 this.<ServerQueryHandler.LockstepStatisticsResponse>askLockstepPrimary(
-                        vm, replyTo -> new ServerQueryHandler.GetLockstepStatistics(vm.vm().spec().name(), replyTo));
+                        vm,
+                        replyTo ->
+                                new ServerQueryHandler.GetLockstepStatistics(
+                                        vm.vm().spec().name(), replyTo));
         return reply.flatMap(ServerQueryHandler.LockstepStatisticsResponse::statistics);
     }
 
@@ -106,7 +112,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
      */
     Optional<Duration> clockLag(Present vm) {
         var spec = vm.vm().spec();
-        if (!spec.guestAgent() || reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION).isPresent()) {
+        if (!spec.guestAgent()
+                || reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION).isPresent()) {
             return Optional.empty();
         }
         var reply =
@@ -117,7 +124,9 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     private <A> Optional<A> askLockstepPrimary(Present vm, ServerQueries.Query<A> query) {
         List<ServerName> primary =
-                vm instanceof VmState.Lockstep lockstep ? List.of(lockstep.primary().server()) : List.of();
+                vm instanceof VmState.Lockstep lockstep
+                        ? List.of(lockstep.primary().server())
+                        : List.of();
         var replies = Handlers.await(servers.askEach(primary, query, STATISTICS_TIMEOUT));
         return replies.values().stream().findFirst();
     }
@@ -127,7 +136,9 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         var replies =
                 Handlers.await(
                         servers.askEach(
-                                serversStartingOrSyncing(vms), ServerQueryHandler.GetProgressEstimates::new, STATISTICS_TIMEOUT));
+                                serversStartingOrSyncing(vms),
+                                ServerQueryHandler.GetProgressEstimates::new,
+                                STATISTICS_TIMEOUT));
         return replies.values().stream()
                 .map(ServerQueryHandler.ProgressEstimatesResponse::estimates)
                 .reduce(ProgressEstimates.NONE, ProgressEstimates::merge);
@@ -141,7 +152,9 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         var replies =
                 Handlers.await(
                         servers.askEach(
-                                serversStartingOrSyncing(vms), ServerQueryHandler.ListTransfers::new, STATISTICS_TIMEOUT));
+                                serversStartingOrSyncing(vms),
+                                ServerQueryHandler.ListTransfers::new,
+                                STATISTICS_TIMEOUT));
         var transfers = new HashMap<VmName, TransferProgress>();
         replies.values().forEach(reply -> transfers.putAll(reply.transfers()));
         return transfers;
@@ -164,7 +177,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                         servers.<ServerQueryHandler.ConsoleRead>askEach(
                                 servers.reachableServers(),
                                 replyTo ->
-                                        new ServerQueryHandler.ReadConsole(vm.vm().spec().name(), replyTo),
+                                        new ServerQueryHandler.ReadConsole(
+                                                vm.vm().spec().name(), replyTo),
                                 CONSOLE_TIMEOUT));
         var logs = new HashMap<ServerName, ConsoleLog>();
         replies.forEach((server, reply) -> reply.log().ifPresent(log -> logs.put(server, log)));
@@ -193,13 +207,15 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                         Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))
                 : servers.open(
                         runRight.get().server(),
-                        replyTo -> new ServerQueryHandler.OpenGuestEndpoint(name, endpoint, replyTo),
+                        replyTo ->
+                                new ServerQueryHandler.OpenGuestEndpoint(name, endpoint, replyTo),
                         endpoint == GuestEndpoint.FILES
                                 ? vm.vm().spec().guestOs().freezeTimeout()
                                 : Duration.ZERO);
     }
 
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> storageStatus(VmName vm) {
-        return Handlers.await(servers.askAll(replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
+        return Handlers.await(
+                servers.askAll(replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
     }
 }

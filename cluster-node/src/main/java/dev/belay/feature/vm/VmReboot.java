@@ -1,20 +1,21 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
-import dev.belay.os.Await;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.VmName;
+import dev.belay.os.Await;
 import java.util.function.Supplier;
 
 /**
  * Stops a VM and starts it again. Both requests are committed before the response is sent, so the
  * client need not wait for the guest to shut down.
  */
-record VmReboot(VmName vm, VmCreationHandler.RequestSender sender, Supplier<VmState.Present> currentState) {
+record VmReboot(
+        VmName vm, VmCreationHandler.RequestSender sender, Supplier<VmState.Present> currentState) {
     private static final int MAX_POLLS = 100;
     private static final long POLL_INTERVAL_MILLIS = 100;
 

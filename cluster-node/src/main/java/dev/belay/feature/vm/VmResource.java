@@ -1,7 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.model.WireNames;
-import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -13,15 +11,16 @@ import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
-import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.ExceptionMapper;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.EnumChoice;
 import dev.belay.input.PlainText;
@@ -29,6 +28,7 @@ import dev.belay.model.DesiredState;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireNames;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -90,9 +90,11 @@ public final class VmResource {
      * Registers the routes. Each request is handled by a new instance that is bound to its caller.
      */
     static void register(ApiContext api, RouteTable routes) {
-        Function<HttpRequest, VmResource> resourceFor = request -> new VmResource(api, Caller.of(request));
+        Function<HttpRequest, VmResource> resourceFor =
+                request -> new VmResource(api, Caller.of(request));
         routes.on("listVms", request -> resourceFor.apply(request).list(request));
-        routes.on("createVm", request -> resourceFor.apply(request).creationHandler.create(request));
+        routes.on(
+                "createVm", request -> resourceFor.apply(request).creationHandler.create(request));
         routes.on("changeNamedVm", request -> resourceFor.apply(request).change(request));
         routes.onNamed("showVm", (vm, request) -> resourceFor.apply(request).show(vm, request));
         routes.onNamed("changeVm", (vm, request) -> resourceFor.apply(request).change(vm, request));
@@ -100,16 +102,32 @@ public final class VmResource {
         routes.onNamed("deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
         routes.onNamed("startVm", (vm, request) -> resourceFor.apply(request).start(vm, request));
         routes.onNamed("stopVm", (vm, request) -> resourceFor.apply(request).stop(vm, request));
-        routes.onNamed("protectVm", (vm, request) -> resourceFor.apply(request).setProtectionLevel(vm, request));
+        routes.onNamed(
+                "protectVm",
+                (vm, request) -> resourceFor.apply(request).setProtectionLevel(vm, request));
         routes.onNamed("rebootVm", (vm, request) -> resourceFor.apply(request).reboot(vm, request));
-        routes.onNamed("switchOverVm", (vm, request) -> resourceFor.apply(request).switchover(vm, request));
+        routes.onNamed(
+                "switchOverVm",
+                (vm, request) -> resourceFor.apply(request).switchover(vm, request));
         routes.onNamed("moveVm", (vm, request) -> resourceFor.apply(request).migrate(vm, request));
         routes.onNamed(
-                "insertMedium", (vm, request) -> resourceFor.apply(request).insertIso(vm, RouteTable.lastSegment(request), request));
+                "insertMedium",
+                (vm, request) ->
+                        resourceFor
+                                .apply(request)
+                                .insertIso(vm, RouteTable.lastSegment(request), request));
         routes.onNamed(
-                "ejectMedium", (vm, request) -> resourceFor.apply(request).ejectIso(vm, RouteTable.lastSegment(request), request));
-        routes.onNamed("readConsole", (vm, request) -> resourceFor.apply(request).readConsole(vm, request));
-        routes.onNamed("listFailovers", (vm, request) -> resourceFor.apply(request).listFailovers(vm, request));
+                "ejectMedium",
+                (vm, request) ->
+                        resourceFor
+                                .apply(request)
+                                .ejectIso(vm, RouteTable.lastSegment(request), request));
+        routes.onNamed(
+                "readConsole",
+                (vm, request) -> resourceFor.apply(request).readConsole(vm, request));
+        routes.onNamed(
+                "listFailovers",
+                (vm, request) -> resourceFor.apply(request).listFailovers(vm, request));
     }
 
     /**
@@ -165,7 +183,8 @@ public final class VmResource {
     private HttpResponse listFailovers(String name, HttpRequest request) {
         QueryParameters.of(request);
         var vm = lookUpExisting(parseName(name));
-        return Responses.json(200, FailoverView.listFor(vm.state().vm()), Responses.currentHeader(vm.current()));
+        return Responses.json(
+                200, FailoverView.listFor(vm.state().vm()), Responses.currentHeader(vm.current()));
     }
 
     /**
@@ -173,10 +192,15 @@ public final class VmResource {
      * console log, the body is empty and the {@code Belay-Server} header is omitted.
      */
     private HttpResponse readConsole(String name, HttpRequest request) {
-        int lines = (int) QueryParameters.of(request, "lines").number("lines", 1, MAX_CONSOLE_LINES).orElse(DEFAULT_CONSOLE_LINES);
+        int lines =
+                (int)
+                        QueryParameters.of(request, "lines")
+                                .number("lines", 1, MAX_CONSOLE_LINES)
+                                .orElse(DEFAULT_CONSOLE_LINES);
         var vm = lookUpExisting(parseName(name));
         var newestLog = queries.console(vm.state());
-        return newestLog.map(console ->
+        return newestLog
+                .map(console ->
                         Responses.text(
                                 PlainText.lastLines(console.text(), lines),
                                 RawHeader.create("Belay-Server", console.server().value())))
@@ -202,14 +226,16 @@ public final class VmResource {
     /** Changes only the fields that are present in the body. */
     private HttpResponse patch(String name, HttpRequest request) {
         QueryParameters.of(request);
-        return change(parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
+        return change(
+                parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
 
     /** Inserts an ISO into one of the VM's CD drives. The VM may be running. */
     private HttpResponse insertIso(String name, String drive, HttpRequest request) {
         QueryParameters.of(request);
         return change(
-                parseName(name), CdromChange.read(drive, (HttpEntity.Strict) request.entity())::applyTo);
+                parseName(name),
+                CdromChange.read(drive, (HttpEntity.Strict) request.entity())::applyTo);
     }
 
     private HttpResponse ejectIso(String name, String drive, HttpRequest request) {
@@ -224,13 +250,19 @@ public final class VmResource {
             throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
         }
         var currentSpec = lookup.state().vm().spec();
-        var desiredSpec = ImageResolver.of(reader).resolve(update.apply(currentSpec), Optional.of(currentSpec));
-        caller.requirePermitted(desiredSpec, Optional.of(currentSpec), caller.accessibleVms(reader));
+        var desiredSpec =
+                ImageResolver.of(reader)
+                        .resolve(update.apply(currentSpec), Optional.of(currentSpec));
+        caller.requirePermitted(
+                desiredSpec, Optional.of(currentSpec), caller.accessibleVms(reader));
         return changeHandler.apply(lookup.state(), desiredSpec);
     }
 
     private HttpResponse start(String name, HttpRequest request) {
-        var drive = QueryParameters.of(request, "bootFrom").text("bootFrom").map(QueryParameters::toDisplayText);
+        var drive =
+                QueryParameters.of(request, "bootFrom")
+                        .text("bootFrom")
+                        .map(QueryParameters::toDisplayText);
         refuseIfDiskIsInUse(parseName(name));
         return change(
                 name,
@@ -262,7 +294,8 @@ public final class VmResource {
     }
 
     private HttpResponse stop(String name, HttpRequest request) {
-        return change(name, new VmInput.Stop(QueryParameters.of(request, "kill").flag("kill", false)));
+        return change(
+                name, new VmInput.Stop(QueryParameters.of(request, "kill").flag("kill", false)));
     }
 
     private HttpResponse reboot(String name, HttpRequest request) {
@@ -282,13 +315,16 @@ public final class VmResource {
                     Caller.forbidden(
                             "Deleting an adopted VM removes it from libvirt, which requires the admin role"));
         }
-        return change(name, new VmInput.Delete(QueryParameters.of(request, "force").flag("force", false)));
+        return change(
+                name,
+                new VmInput.Delete(QueryParameters.of(request, "force").flag("force", false)));
     }
 
     private HttpResponse setProtectionLevel(String name, HttpRequest request) {
         return change(
                 name,
-                new VmInput.SetProtectionLevel(QueryParameters.of(request, "level").choice("level", EnumChoice.LEVEL)));
+                new VmInput.SetProtectionLevel(
+                        QueryParameters.of(request, "level").choice("level", EnumChoice.LEVEL)));
     }
 
     private HttpResponse switchover(String name, HttpRequest request) {
@@ -322,7 +358,9 @@ public final class VmResource {
     private static ProblemException noSuchServer(Optional<String> name) {
         return new ProblemException(
                 Code.INVALID_PARAMETER,
-                name.map(text -> "There is no server '%s'.".formatted(QueryParameters.toDisplayText(text)))
+                name.map(text ->
+                                "There is no server '%s'."
+                                        .formatted(QueryParameters.toDisplayText(text)))
                                 .orElse("The query parameter 'to' is missing.")
                         + NOTHING_CHANGED,
                 TARGET_SERVER_HINT);
@@ -336,9 +374,12 @@ public final class VmResource {
                 reader.vms().stream()
                         .map(Present::vm)
                         .filter(candidate ->
-                                killsGuest && candidate.spec().name().equals(vm) && !candidate.jobs().isEmpty())
+                                killsGuest
+                                        && candidate.spec().name().equals(vm)
+                                        && !candidate.jobs().isEmpty())
                         .map(candidate ->
-                                "Powering off the VM aborts %s.".formatted(DiskJobConflicts.describeJobs(candidate)))
+                                "Powering off the VM aborts %s."
+                                        .formatted(DiskJobConflicts.describeJobs(candidate)))
                         .toList();
         var state = submit(vm, update);
         return Responses.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
@@ -375,8 +416,10 @@ public final class VmResource {
                             case VmInput.Stop(var kill) ->
                                     present.vm().desired() == DesiredState.STOPPED
                                             && (!kill || present instanceof VmState.Stopped);
-                            case VmInput.SetProtectionLevel(var level) -> present.vm().spec().level() == level;
-                            case VmInput.ChangeSpec(var spec, _) -> present.vm().spec().equals(spec);
+                            case VmInput.SetProtectionLevel(var level) ->
+                                    present.vm().spec().level() == level;
+                            case VmInput.ChangeSpec(var spec, _) ->
+                                    present.vm().spec().equals(spec);
                             case VmInput.Migrate(var to) -> isOnOrMigratingTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
@@ -447,6 +490,7 @@ public final class VmResource {
 
     /**
      * A VM that was found.
+     *
      * @param current whether the state is known to be up to date
      */
     private record ExistingVm(Present state, boolean current) {}
@@ -468,14 +512,16 @@ public final class VmResource {
     }
 
     private static Problem notFound(VmName vm) {
-        return new Problem(Code.VM_NOT_FOUND, "There is no VM named '%s'.".formatted(vm), LIST_VMS_HINT);
+        return new Problem(
+                Code.VM_NOT_FOUND, "There is no VM named '%s'.".formatted(vm), LIST_VMS_HINT);
     }
 
     public static VmName parseName(String text) {
         try {
             return new VmName(text);
         } catch (IllegalArgumentException e) {
-            throw new ProblemException(Code.INVALID_PARAMETER, ExceptionMapper.summarize(e) + ".", LIST_VMS_HINT);
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER, ExceptionMapper.summarize(e) + ".", LIST_VMS_HINT);
         }
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Handlers;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.decision.VmInput;
@@ -9,11 +8,12 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
+import dev.belay.http.Handlers;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,12 +35,14 @@ public final class VmRestorer {
 
     /**
      * Reverts the VM, and blocks until the revert is committed.
+     *
      * @param savedSpec the backup's specification, including the paths of the backup's disk images
      * @return a warning if the revert detaches disks
      */
     public Optional<String> revert(VmState.Present vm, ObjectNode savedSpec, long restoredBytes) {
         var currentSpec = vm.vm().spec();
-        var spec = revertedSpec(currentSpec, SpecBody.parse(jsonEntity(savedSpec)).specs().getFirst());
+        var spec =
+                revertedSpec(currentSpec, SpecBody.parse(jsonEntity(savedSpec)).specs().getFirst());
         requireSameDisksIfAdopted(currentSpec, spec);
         creationHandler.pins().withPinned(List.of(spec), () -> commit(vm, spec, restoredBytes));
         return ReplacedDisks.detachWarning(currentSpec, spec);
@@ -65,7 +67,9 @@ public final class VmRestorer {
                 });
         var validated = creationHandler.validate(spec, List.of());
         Handlers.await(preflight);
-        return creationHandler.sender().send(currentSpec.name(), new VmInput.Revert(validated.spec(), currentSpec));
+        return creationHandler
+                .sender()
+                .send(currentSpec.name(), new VmInput.Revert(validated.spec(), currentSpec));
     }
 
     /** Reattaches the disks that a stopped VM had before its last revert. */
@@ -77,7 +81,10 @@ public final class VmRestorer {
         new DiskPreflight(creationHandler).requireIdle(currentSpec.name());
         var files = creationHandler.queries().diskFiles();
         ReplacedDisks.requireFiles(currentSpec.name(), disks, files);
-        var state = creationHandler.sender().send(currentSpec.name(), new VmInput.UndoRevert(spec, currentSpec, disks));
+        var state =
+                creationHandler
+                        .sender()
+                        .send(currentSpec.name(), new VmInput.UndoRevert(spec, currentSpec, disks));
         return VmView.of(currentSpec.name(), state, creationHandler.reader().view())
                 .withWarnings(ReplacedDisks.detachWarning(currentSpec, spec).stream().toList());
     }
@@ -124,12 +131,14 @@ public final class VmRestorer {
             var currentDisk =
                     currentSpec.disks().stream()
                             .filter(disk ->
-                                    disk.name().equals(savedDisk.name()) && disk.kind() == savedDisk.kind())
+                                    disk.name().equals(savedDisk.name())
+                                            && disk.kind() == savedDisk.kind())
                             .findFirst();
             if (savedDisk.kind() == DiskKind.MIRRORED) {
                 var base = currentDisk.orElse(savedDisk);
                 disks.add(
-                        savedDisk.path()
+                        savedDisk
+                                .path()
                                 .map(base::withPath)
                                 .orElseGet(base::withoutPath)
                                 .withFormat(savedDisk.format())
@@ -140,12 +149,14 @@ public final class VmRestorer {
         }
         currentSpec.disks().stream()
                 .filter(disk -> disk.kind() != DiskKind.MIRRORED)
-                .filter(disk -> disks.stream().noneMatch(addedDisk -> addedDisk.name().equals(disk.name())))
+                .filter(disk ->
+                        disks.stream().noneMatch(addedDisk -> addedDisk.name().equals(disk.name())))
                 .toList()
                 .forEach(disks::add);
         var hardware = currentSpec.hardware();
         var desired =
-                currentSpec.withDisks(disks)
+                currentSpec
+                        .withDisks(disks)
                         .withFirmware(savedSpec.firmware())
                         .withSecureBoot2023(savedSpec.secureBoot2023())
                         .withHardware(

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.model.WireName;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.cluster.liveness.NodeReport;
@@ -8,13 +7,14 @@ import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -25,13 +25,13 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.model.DesiredState;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.spec.SpecFields;
@@ -43,18 +43,19 @@ import java.util.Optional;
 
 /**
  * A VM as the API shows it. The JSON always contains every field, with null for absent values.
+ *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
  * @param migrationTarget the target of a requested migration
  * @param progress the progress of the sync to the secondary
  * @param queuePosition the VM's position in its server's start queue, while the VM waits there
  * @param lockstep the overhead of running in lockstep on two servers; empty if not queried or
- * unknown
+ *     unknown
  * @param epoch the number of the VM's latest instance
  * @param problem the VM's current problem, or the reason why it stopped
  * @param current true if the state comes directly from the VM's entity (the actor that owns it),
- * and false if it may be stale. In a list of VMs, the value is false if the VM's server is not
- * responding, and empty otherwise.
+ *     and false if it may be stale. In a list of VMs, the value is false if the VM's server is not
+ *     responding, and empty otherwise.
  * @param failovers the total number of failovers, excluding planned migrations
  * @param failures the number of consecutive failures
  * @param spec the specification, whose fields are inlined in the JSON
@@ -81,12 +82,14 @@ public record VmView(
         int failovers,
         int failures,
         boolean deleting,
-        @JsonUnwrapped @JsonSerialize(using = SpecFields.UnwrappingSerializer.class) Optional<VmSpec> spec,
+        @JsonUnwrapped @JsonSerialize(using = SpecFields.UnwrappingSerializer.class)
+                Optional<VmSpec> spec,
         List<String> warnings)
         implements VmViewBuilder.With {
 
     /**
      * The progress of a sync.
+     *
      * @param secondsLeft the estimated remaining time at the rate so far; empty if unknown
      */
     public record Progress(SyncStage stage, int percent, Optional<Long> secondsLeft) {}
@@ -161,7 +164,9 @@ public record VmView(
     VmView withTransferFrom(Map<VmName, TransferProgress> transfers) {
         var activeTransfer = Optional.ofNullable(transfers.get(name));
         return withTransfer(activeTransfer.or(() -> transfer))
-                .withExplanation(explanation + activeTransfer.map(TransferProgress::messageSuffix).orElse(""));
+                .withExplanation(
+                        explanation
+                                + activeTransfer.map(TransferProgress::messageSuffix).orElse(""));
     }
 
     /** Adds a note that the guest clock is behind and that the guest agent is not correcting it. */
@@ -218,7 +223,9 @@ public record VmView(
                                 syncing.stage(),
                                 syncing.percent(),
                                 Optional.ofNullable(
-                                                cluster.estimates().remainingSyncTimes().get(syncing.vm().spec().name()))
+                                                cluster.estimates()
+                                                        .remainingSyncTimes()
+                                                        .get(syncing.vm().spec().name()))
                                         .map(Duration::toSeconds)))
                 : Optional.empty();
     }

@@ -63,7 +63,8 @@ final class DiskCopier {
     }
 
     private void verify(List<FileChecksum> checksums) throws IOException {
-        long bytesToVerify = checksums.stream().mapToLong(checksum -> checksum.file().length()).sum();
+        long bytesToVerify =
+                checksums.stream().mapToLong(checksum -> checksum.file().length()).sum();
         var verified = new AtomicLong();
         for (var checksum : checksums) {
             checksum.verify(blockLength -> {
@@ -94,9 +95,13 @@ final class DiskCopier {
                         case DiskSource.Missing(var error) -> throw error;
                     };
             if (disk.source() instanceof DiskSource.Chunks(var name)
-                    && xvaTargets.put(name, new XvaDiskExtractor.Target(targetFile(disk), disk.size())) != null) {
+                    && xvaTargets.put(
+                                    name,
+                                    new XvaDiskExtractor.Target(targetFile(disk), disk.size()))
+                            != null) {
                 throw new ImportException(
-                        "The XVA attaches disk %s twice.".formatted(FieldReader.toDisplayText(name)),
+                        "The XVA attaches disk %s twice."
+                                .formatted(FieldReader.toDisplayText(name)),
                         "Detach the shared disk, and export the VM again.");
             }
         }
@@ -116,7 +121,8 @@ final class DiskCopier {
             }
             if (Files.exists(targetFile(disk))) {
                 DurableFile.force(targetFile(disk), StandardOpenOption.WRITE);
-                disk.validator().warnIfPartitionedFor4kSectors(disk.foreignDisk(), targetFile(disk));
+                disk.validator()
+                        .warnIfPartitionedFor4kSectors(disk.foreignDisk(), targetFile(disk));
             }
         }
         DurableFile.force(directory);
@@ -131,6 +137,7 @@ final class DiskCopier {
     /**
      * Returns a listener that converts the completed fraction of the next step into overall
      * progress.
+     *
      * @param stepBytes the step's share of {@code totalBytes}
      */
     private DoubleConsumer beginStep(long stepBytes) {
@@ -153,7 +160,9 @@ final class DiskCopier {
                                 .setInputStream(FileSlice.concatenate(packed.parts()))
                                 .get();
                 InputStream in =
-                        packed.gzip() ? new GZIPInputStream(countingStream, RawDiskWriter.CHUNK_BYTES) : countingStream;
+                        packed.gzip()
+                                ? new GZIPInputStream(countingStream, RawDiskWriter.CHUNK_BYTES)
+                                : countingStream;
                 var out = new RawDiskWriter(unpackedFile, monitor)) {
             var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
             long offset = 0;
@@ -172,7 +181,13 @@ final class DiskCopier {
         var chain =
                 ImageChain.of(
                         settings,
-                        new FileSlice(file.name(), unpackedFile, 0, Files.size(unpackedFile), false, List.of()),
+                        new FileSlice(
+                                file.name(),
+                                unpackedFile,
+                                0,
+                                Files.size(unpackedFile),
+                                false,
+                                List.of()),
                         packed.format(),
                         Optional.empty());
         disk.validator().checkContent(disk.foreignDisk(), chain);

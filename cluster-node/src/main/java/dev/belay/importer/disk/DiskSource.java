@@ -18,7 +18,8 @@ sealed interface DiskSource {
      * A file that must be unpacked before QEMU can read it, because it is gzipped, split into parts
      * or stored as a sparse tar entry.
      */
-    record Packed(List<FileSlice> parts, boolean gzip, Optional<String> format) implements DiskSource {
+    record Packed(List<FileSlice> parts, boolean gzip, Optional<String> format)
+            implements DiskSource {
         long storedBytes() {
             return parts.stream().mapToLong(FileSlice::storedBytes).sum();
         }
@@ -51,7 +52,11 @@ sealed interface DiskSource {
 
     /** Opens the file that the user specified with {@code --disk}. */
     static DiskSource fromUserPath(
-            QemuSettings settings, VmExport export, ForeignVm.Disk disk, Path path, ImportedDiskValidator validator)
+            QemuSettings settings,
+            VmExport export,
+            ForeignVm.Disk disk,
+            Path path,
+            ImportedDiskValidator validator)
             throws IOException {
         if (!Files.exists(path)) {
             throw new ImportException(
@@ -71,7 +76,11 @@ sealed interface DiskSource {
                                         ? declaredFormat.filter("raw"::equals)
                                         : declaredFormat.or(() -> Optional.of("raw")));
         var image =
-                openImage(settings, FileSlice.of(realPath), format, new SourceDirectory(VmExport.parent(realPath)));
+                openImage(
+                        settings,
+                        FileSlice.of(realPath),
+                        format,
+                        new SourceDirectory(VmExport.parent(realPath)));
         validator.checkOverride(disk, image.chain(), tryResolve(settings, export, disk));
         return image;
     }
@@ -87,7 +96,10 @@ sealed interface DiskSource {
 
     /** Finds a disk's data at the location given in the VM description. */
     static DiskSource resolve(
-            QemuSettings settings, VmExport export, ForeignVm.Disk disk, ImportedDiskValidator validator)
+            QemuSettings settings,
+            VmExport export,
+            ForeignVm.Disk disk,
+            ImportedDiskValidator validator)
             throws IOException {
         return switch (disk.location()) {
             case ForeignVm.BlankDisk _ -> new Blank();
@@ -105,7 +117,8 @@ sealed interface DiskSource {
                                                     FileSlice.toDisplayText(reference)),
                                     "Make a plain copy with qemu-img convert, and pass it with --disk %s=PATH."
                                             .formatted(FieldReader.toDisplayText(disk.id()))));
-            case ForeignVm.ProxmoxVolume(var reference) -> fromProxmoxVolume(settings, export, disk, reference);
+            case ForeignVm.ProxmoxVolume(var reference) ->
+                    fromProxmoxVolume(settings, export, disk, reference);
         };
     }
 
@@ -123,7 +136,9 @@ sealed interface DiskSource {
         validator.warnIfLengthDiffers(file, parts);
         var format =
                 file.format()
-                        .or(() -> ImageChain.formatFromExtension(file.reference().replaceFirst("\\.gz$", "")));
+                        .or(() ->
+                                ImageChain.formatFromExtension(
+                                        file.reference().replaceFirst("\\.gz$", "")));
         if (file.gzip() || parts.size() > 1 || parts.getFirst().isSparse()) {
             return new Packed(parts, file.gzip(), format);
         }
@@ -155,7 +170,10 @@ sealed interface DiskSource {
     }
 
     private static Image openImage(
-            QemuSettings settings, FileSlice file, Optional<String> format, SourceDirectory directory)
+            QemuSettings settings,
+            FileSlice file,
+            Optional<String> format,
+            SourceDirectory directory)
             throws IOException {
         return new Image(ImageChain.of(settings, file, format, Optional.of(directory)));
     }

@@ -47,7 +47,10 @@ final class EsxiDeltaReader {
         virtualSize = sectorsToBytes(readField(header, isSeSparse ? 16 : 12));
         long declaredGrainBytes = sectorsToBytes(readField(header, isSeSparse ? 24 : 16));
         directoryStart = sectorsToBytes(readField(header, isSeSparse ? 128 : 20));
-        long directoryEntries = isSeSparse ? sectorsToBytes(readField(header, 136)) / entryBytes : readField(header, 24);
+        long directoryEntries =
+                isSeSparse
+                        ? sectorsToBytes(readField(header, 136)) / entryBytes
+                        : readField(header, 24);
         tablesStart = isSeSparse ? sectorsToBytes(readField(header, 144)) : 0;
         grainsStart = isSeSparse ? sectorsToBytes(readField(header, 192)) : 0;
         if ((!isSeSparse && header.getInt(0) != COWD_MAGIC)
@@ -69,7 +72,9 @@ final class EsxiDeltaReader {
         var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
         for (long firstTable = 0; firstTable < tableCount; firstTable += GRAINS_PER_TABLE) {
             int count = (int) Math.min(GRAINS_PER_TABLE, tableCount - firstTable);
-            read(directoryStart + firstTable * entryBytes, directory.clear().limit(count * entryBytes));
+            read(
+                    directoryStart + firstTable * entryBytes,
+                    directory.clear().limit(count * entryBytes));
             for (int i = 0; i < count; i++) {
                 long location = tableLocation(readField(directory, i * entryBytes));
                 if (location != IN_PARENT) {
@@ -173,6 +178,7 @@ final class EsxiDeltaReader {
 
     private ImportException damagedFileError(String reason) {
         return new ImportException(
-                "%s is truncated or damaged: %s.".formatted(displayName, reason), "Export or copy it again.");
+                "%s is truncated or damaged: %s.".formatted(displayName, reason),
+                "Export or copy it again.");
     }
 }

@@ -19,6 +19,7 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
 
     /**
      * A digest from the manifest.
+     *
      * @param shaVariant the SHA variant: 1, 256 or 512
      */
     record ExpectedDigest(String shaVariant, String hex) {}
@@ -31,7 +32,8 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
             if (fields.matches()) {
                 digests.put(
                         fields.group(2),
-                        new ExpectedDigest(fields.group(1), fields.group(3).toLowerCase(Locale.ROOT)));
+                        new ExpectedDigest(
+                                fields.group(1), fields.group(3).toLowerCase(Locale.ROOT)));
             } else if (!line.isEmpty()) {
                 throw new ImportException(
                         "The manifest (.mf) has an invalid line: '%s'."

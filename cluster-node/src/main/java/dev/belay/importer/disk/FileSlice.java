@@ -20,11 +20,18 @@ import org.apache.commons.io.input.BoundedInputStream;
 
 /**
  * A readable range of bytes: a file, a block device, or a member of a tar file.
+ *
  * @param name the name to use in messages
  * @param dataRanges the ranges that hold data, in order, if this is a sparse tar member; otherwise
- * empty
+ *     empty
  */
-record FileSlice(String name, Path file, long offset, long length, boolean isArchiveMember, List<DataRange> dataRanges) {
+record FileSlice(
+        String name,
+        Path file,
+        long offset,
+        long length,
+        boolean isArchiveMember,
+        List<DataRange> dataRanges) {
     record DataRange(long start, long length) {}
 
     static FileSlice of(Path file) throws IOException {
@@ -33,7 +40,8 @@ record FileSlice(String name, Path file, long offset, long length, boolean isArc
         // Opening a FIFO would hang.
         if (!attributes.isRegularFile() && !isBlockDevice) {
             throw new ImportException(
-                    "%s is not a file or block device.".formatted(toDisplayText(file)), "Check the path.");
+                    "%s is not a file or block device.".formatted(toDisplayText(file)),
+                    "Check the path.");
         }
         try (var channel = FileChannel.open(file)) {
             return new FileSlice(toDisplayText(file), file, 0, channel.size(), false, List.of());
@@ -113,7 +121,8 @@ record FileSlice(String name, Path file, long offset, long length, boolean isArc
                         .put("driver", Files.isRegularFile(file) ? "file" : "host_device")
                         .put("filename", file.toString());
         return isArchiveMember
-                ? fileOptions.objectNode()
+                ? fileOptions
+                        .objectNode()
                         .put("driver", "raw")
                         .put("offset", offset)
                         .put("size", length)

@@ -29,6 +29,7 @@ import java.util.stream.Stream;
 /**
  * An imported disk image and its parent (backing) images. The files are untrusted, so this class
  * resolves and checks each parent instead of letting QEMU follow backing file names.
+ *
  * @param layers the images, ordered from child to parent
  */
 record ImageChain(List<Layer> layers) {
@@ -42,8 +43,9 @@ record ImageChain(List<Layer> layers) {
 
     /**
      * One image of a chain.
+     *
      * @param reference the path by which the child image refers to this image, possibly a path on
-     * the original host
+     *     the original host
      * @param size the virtual size in bytes
      * @param extents the data files, keyed by their starting offset on the disk
      * @param isDelta whether this is a Hyper-V or ESXi snapshot, which Belay reads without QEMU
@@ -76,15 +78,18 @@ record ImageChain(List<Layer> layers) {
         var lowerCaseName = name.toLowerCase(Locale.ROOT);
         return lowerCaseName.endsWith("-flat.vmdk")
                 ? Optional.of("raw")
-                : Optional.ofNullable(FORMATS_BY_EXTENSION.get(lowerCaseName.substring(lowerCaseName.lastIndexOf('.') + 1)));
+                : Optional.ofNullable(
+                        FORMATS_BY_EXTENSION.get(
+                                lowerCaseName.substring(lowerCaseName.lastIndexOf('.') + 1)));
     }
 
     /**
      * Opens an image and resolves its parents.
+     *
      * @param format if empty, the format is probed from the content. The image must then be
-     * self-contained, because it could be a raw disk with a header forged by the guest.
+     *     self-contained, because it could be a raw disk with a header forged by the guest.
      * @param directory the directory that may contain parents and extents; if empty, the image must
-     * be self-contained
+     *     be self-contained
      */
     static ImageChain of(
             QemuSettings settings,
@@ -107,7 +112,8 @@ record ImageChain(List<Layer> layers) {
                                 vhdx.size(),
                                 new TreeMap<>(Map.of(0L, file)),
                                 true));
-                var parentFile = findParent(file, vhdx.parentPaths(), allowedDirectory, layers.size());
+                var parentFile =
+                        findParent(file, vhdx.parentPaths(), allowedDirectory, layers.size());
                 var parent = readVhdx(parentFile);
                 if (!vhdx.isChildOf(parent)) {
                     throw wrongParentError(parentFile, file);
@@ -125,7 +131,8 @@ record ImageChain(List<Layer> layers) {
             long size = info.path("virtual-size").asLong();
             rejectDefect(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(size)));
             var details = info.at("/format-specific/data");
-            if (!expectedContentId.isMissingNode() && !expectedContentId.equals(details.path("cid"))) {
+            if (!expectedContentId.isMissingNode()
+                    && !expectedContentId.equals(details.path("cid"))) {
                 throw wrongParentError(file, layers.getLast().file());
             }
             expectedContentId = details.path("parent-cid");
@@ -135,7 +142,13 @@ record ImageChain(List<Layer> layers) {
                             .orElse(info.path("backing-filename").asText());
             boolean isDelta = !parentName.isEmpty() && isEsxiDelta(details);
             layers.add(
-                    new Layer(file, reference, layerFormat, size, resolveExtents(file, info, allowedDirectory), isDelta));
+                    new Layer(
+                            file,
+                            reference,
+                            layerFormat,
+                            size,
+                            resolveExtents(file, info, allowedDirectory),
+                            isDelta));
             if (parentName.isEmpty()) {
                 return new ImageChain(layers);
             }
@@ -204,7 +217,10 @@ record ImageChain(List<Layer> layers) {
     }
 
     private static FileSlice findParent(
-            FileSlice child, List<String> parentPaths, Optional<SourceDirectory> directory, int depth)
+            FileSlice child,
+            List<String> parentPaths,
+            Optional<SourceDirectory> directory,
+            int depth)
             throws IOException {
         if (depth >= MAX_DEPTH) {
             throw new ImportException(
@@ -252,7 +268,11 @@ record ImageChain(List<Layer> layers) {
         // and a split VMDK can have thousands of files.
         var info = new CompletableFuture<JsonNode>();
         var result =
-                QemuImgCommand.of(settings, "info", "--output=json", "json:" + qemuOptions(file, format))
+                QemuImgCommand.of(
+                                settings,
+                                "info",
+                                "--output=json",
+                                "json:" + qemuOptions(file, format))
                         .toJsonReadingTool(info::complete)
                         .withStallTimeout(settings.timeout())
                         .run();
@@ -272,7 +292,8 @@ record ImageChain(List<Layer> layers) {
                 "Cannot read %s: %s."
                         .formatted(
                                 file.name(),
-                                FileSlice.toDisplayText(reason.replaceAll("'json:\\{.*}': ", "it: "))),
+                                FileSlice.toDisplayText(
+                                        reason.replaceAll("'json:\\{.*}': ", "it: "))),
                 "Check that all of the disk's files are present and complete, or export it again.");
     }
 
@@ -286,7 +307,8 @@ record ImageChain(List<Layer> layers) {
      * the disk.
      */
     private static NavigableMap<Long, FileSlice> resolveExtents(
-            FileSlice file, JsonNode info, Optional<SourceDirectory> allowedDirectory) throws IOException {
+            FileSlice file, JsonNode info, Optional<SourceDirectory> allowedDirectory)
+            throws IOException {
         if (info.at("/format-specific/data").has("data-file")) {
             throw new ImportException(
                     "%s keeps its data in an external file.".formatted(file.name()),
@@ -312,7 +334,8 @@ record ImageChain(List<Layer> layers) {
         return extentsByOffset;
     }
 
-    private static FileSlice resolveExtent(FileSlice file, String name, Optional<SourceDirectory> allowedDirectory)
+    private static FileSlice resolveExtent(
+            FileSlice file, String name, Optional<SourceDirectory> allowedDirectory)
             throws IOException {
         var directory = allowedDirectory.orElse(new SourceDirectory(file.file()));
         if (allowedDirectory.isEmpty()

@@ -43,7 +43,10 @@ final class ImageChainCopier {
      * would silently read the missing data as zeros.
      */
     static ImageChainCopier prepare(
-            QemuSettings settings, ImageChain chain, ImportMonitor monitor, Consumer<String> warningListener)
+            QemuSettings settings,
+            ImageChain chain,
+            ImportMonitor monitor,
+            Consumer<String> warningListener)
             throws IOException {
         var copier = new ImageChainCopier(settings, chain, monitor);
         copier.requireSuccess(
@@ -78,7 +81,9 @@ final class ImageChainCopier {
     long neededBytes() {
         // Cap the estimate at the size of the files, because QEMU reports even the unallocated
         // blocks of a VHDX as data.
-        return compressedBytes + Math.min(uncompressedBytes, totalBytes(baseLayers)) + totalBytes(deltas);
+        return compressedBytes
+                + Math.min(uncompressedBytes, totalBytes(baseLayers))
+                + totalBytes(deltas);
     }
 
     private static long totalBytes(List<Layer> layers) {
@@ -109,7 +114,9 @@ final class ImageChainCopier {
                         .withoutSmallHoles()
                         .withDirectWrites(DiskFiles.supportsDirectIo(target))
                         .with("-O", "raw", qemuFilename(), target.toString());
-        requireSuccess(command.toTool().run(status -> progress.accept(status.processedBytes(baseBytes) / total)));
+        requireSuccess(
+                command.toTool()
+                        .run(status -> progress.accept(status.processedBytes(baseBytes) / total)));
         long bytesDone = baseBytes;
         for (var delta : deltas.reversed()) {
             try (var raw = new RawDiskWriter(target, monitor)) {
@@ -122,14 +129,17 @@ final class ImageChainCopier {
                             delta.format(),
                             (offset, data, length) ->
                                     raw.write(extent.getKey() + offset, data, length),
-                            fraction -> progress.accept((bytesBefore + fraction * file.length()) / total));
+                            fraction ->
+                                    progress.accept(
+                                            (bytesBefore + fraction * file.length()) / total));
                     bytesDone += file.length();
                 }
             }
         }
     }
 
-    private static void applyDelta(FileSlice file, String format, VhdxReader.Sink sink, DoubleConsumer progress)
+    private static void applyDelta(
+            FileSlice file, String format, VhdxReader.Sink sink, DoubleConsumer progress)
             throws IOException {
         try (var channel = FileChannel.open(file.file())) {
             if (format.equals("vhdx")) {

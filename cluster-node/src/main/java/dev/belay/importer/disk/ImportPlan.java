@@ -7,8 +7,8 @@ import dev.belay.importer.VmMapping;
 import dev.belay.input.Amounts;
 import dev.belay.input.FieldReader;
 import dev.belay.job.ProgressStream;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.QemuSettings;
@@ -42,6 +42,7 @@ public final class ImportPlan {
 
     /**
      * A disk to import.
+     *
      * @param size the virtual size in bytes; 0 if it is not known until the file is unpacked
      */
     record Disk(
@@ -72,7 +73,8 @@ public final class ImportPlan {
                     "Copy or mount the export there, or select another server with --api.");
         }
         var export = VmExport.open(path);
-        var plan = new ImportPlan(settings, export, VmMapping.ofAll(export.vms(), options, bridges));
+        var plan =
+                new ImportPlan(settings, export, VmMapping.ofAll(export.vms(), options, bridges));
         var diskIds =
                 plan.vms.stream()
                         .flatMap(vm -> vm.sourceDisks().stream())
@@ -83,18 +85,22 @@ public final class ImportPlan {
                 throw new ImportException(
                         id.isEmpty()
                                 ? "--disk needs an ID unless the source has exactly one disk."
-                                : "The source has no disk '%s'.".formatted(FieldReader.toDisplayText(id)),
+                                : "The source has no disk '%s'."
+                                        .formatted(FieldReader.toDisplayText(id)),
                         diskIds.isEmpty()
                                 ? "Remove --disk."
                                 : "Use --disk ID=PATH with one of: %s."
-                                        .formatted(FileSlice.toDisplayText(String.join(", ", diskIds))));
+                                        .formatted(
+                                                FileSlice.toDisplayText(
+                                                        String.join(", ", diskIds))));
             }
         }
         for (var vm : plan.vms) {
             for (int i = 0; i < vm.sourceDisks().size(); i++) {
                 var disk = vm.sourceDisks().get(i);
                 var override =
-                        Optional.ofNullable(diskOverrides.getOrDefault(disk.id(), diskOverrides.get("")));
+                        Optional.ofNullable(
+                                diskOverrides.getOrDefault(disk.id(), diskOverrides.get("")));
                 plan.addDisk(vm.spec(), i, disk, override);
             }
         }
@@ -109,7 +115,8 @@ public final class ImportPlan {
             throws IOException {
         var source =
                 override.isPresent()
-                        ? DiskSource.fromUserPath(settings, export, disk, override.get(), validatorFor(vm))
+                        ? DiskSource.fromUserPath(
+                                settings, export, disk, override.get(), validatorFor(vm))
                         : DiskSource.resolve(settings, export, disk, validatorFor(vm));
         long size =
                 source instanceof DiskSource.Image image
@@ -119,7 +126,10 @@ public final class ImportPlan {
                 || (size <= 0 && source instanceof DiskSource.Image)) {
             throw new ImportException(
                     "Disk %s has %d MiB, but a disk must have 1 to %d MiB."
-                            .formatted(FieldReader.toDisplayText(disk.id()), size / MIB, Amounts.MAX_DISK_MIB),
+                            .formatted(
+                                    FieldReader.toDisplayText(disk.id()),
+                                    size / MIB,
+                                    Amounts.MAX_DISK_MIB),
                     "Remove the disk from the VM, and export it again.");
         }
         if (source instanceof DiskSource.Image(var chain)) {
@@ -166,7 +176,8 @@ public final class ImportPlan {
                         case DiskSource.Image _, DiskSource.Packed _ ->
                                 sizedDisk.withPath(disk.source().files().getFirst().name());
                         case DiskSource.Chunks(var directory) ->
-                                sizedDisk.withPath(FileSlice.toDisplayText(export.file() + "/" + directory));
+                                sizedDisk.withPath(
+                                        FileSlice.toDisplayText(export.file() + "/" + directory));
                         case DiskSource.Blank _, DiskSource.Missing _ -> sizedDisk;
                     };
                 });

@@ -1,9 +1,9 @@
 package dev.belay.importer.disk;
 
 import dev.belay.config.NodeSettings;
-import dev.belay.importer.ImportOptions;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
+import dev.belay.importer.ImportOptions;
 import dev.belay.job.ProgressStream;
 import dev.belay.model.ServerName;
 import dev.belay.os.Directories;
@@ -56,7 +56,8 @@ public final class ImportStagingArea {
         this(nodeSettings.qemu(), bulkQueue, directory -> directory.toFile().getUsableSpace());
     }
 
-    public ImportStagingArea(QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeSpace) {
+    public ImportStagingArea(
+            QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeSpace) {
         this.bulkQueue = bulkQueue;
         this.settings = settings;
         this.root = ImportedDisks.of(settings).root();
@@ -77,13 +78,15 @@ public final class ImportStagingArea {
 
     /**
      * Reads the exported VMs at {@code path} and plans their import. This method blocks.
+     *
      * @param diskOverrides replacement disk files by disk ID; the ID may be empty if there is only
-     * one disk
+     *     one disk
      */
     public ImportPlan readPlan(Path path, ImportOptions options, Map<String, Path> diskOverrides)
             throws IOException {
 
-        return ImportPlan.of(settings, path, options, diskOverrides, Set.copyOf(Taps.bridgesForVms()));
+        return ImportPlan.of(
+                settings, path, options, diskOverrides, Set.copyOf(Taps.bridgesForVms()));
     }
 
     public ImportMonitor createMonitor(Path directory) {
@@ -91,7 +94,8 @@ public final class ImportStagingArea {
     }
 
     /** Waits for a slot in this server's queue of bulk jobs, and then copies the disks. */
-    public void copy(ImportPlan plan, Path directory, ImportMonitor monitor, ProgressStream listener)
+    public void copy(
+            ImportPlan plan, Path directory, ImportMonitor monitor, ProgressStream listener)
             throws IOException {
         try (var _ =
                 bulkQueue.enter(
@@ -132,6 +136,7 @@ public final class ImportStagingArea {
     /**
      * Deletes the staging directories that are no longer needed, either because the import was
      * interrupted or because the VMs have taken over the disks.
+     *
      * @param neededFiles supplies the image files that VMs still need in order to start
      */
     public void sweep(Supplier<List<String>> neededFiles, long nowNanos) {

@@ -26,8 +26,9 @@ final class ImportedDiskValidator {
 
     /**
      * Records which disk uses a file.
+     *
      * @param parentReference if the file belongs to a parent image, the path by which the child
-     * image refers to that parent; otherwise empty
+     *     image refers to that parent; otherwise empty
      */
     private record FileUse(String diskId, Optional<String> parentReference) {}
 
@@ -51,7 +52,8 @@ final class ImportedDiskValidator {
                 layer.files().forEach(file -> registerUse(file, new FileUse(disk.id(), parent)));
             }
         } else {
-            source.files().forEach(file -> registerUse(file, new FileUse(disk.id(), Optional.empty())));
+            source.files()
+                    .forEach(file -> registerUse(file, new FileUse(disk.id(), Optional.empty())));
         }
     }
 
@@ -60,7 +62,8 @@ final class ImportedDiskValidator {
         if (earlierUse == null) {
             return;
         }
-        if (use.parentReference().isEmpty() || !use.parentReference().equals(earlierUse.parentReference())) {
+        if (use.parentReference().isEmpty()
+                || !use.parentReference().equals(earlierUse.parentReference())) {
             throw new ImportException(
                     "Disks %s and %s both resolve to %s."
                             .formatted(earlierUse.diskId(), use.diskId(), file.name()),
@@ -68,7 +71,10 @@ final class ImportedDiskValidator {
         }
         warn(
                 "Disks %s and %s have the same parent, %s. That is correct only if both are clones of it."
-                        .formatted(earlierUse.diskId(), use.diskId(), FileSlice.toDisplayText(use.parentReference().get())));
+                        .formatted(
+                                earlierUse.diskId(),
+                                use.diskId(),
+                                FileSlice.toDisplayText(use.parentReference().get())));
     }
 
     void checkContent(ForeignVm.Disk disk, ImageChain chain) throws IOException {
@@ -83,7 +89,8 @@ final class ImportedDiskValidator {
                         .formatted(top.file().name(), top.size() / MIB, declaredSize / MIB);
         // In these two cases only the size can reveal a problem: a raw disk has no header, and the
         // file of a Proxmox volume is found by name alone.
-        if ((isRaw || disk.location() instanceof ForeignVm.ProxmoxVolume) && top.size() + MIB < declaredSize) {
+        if ((isRaw || disk.location() instanceof ForeignVm.ProxmoxVolume)
+                && top.size() + MIB < declaredSize) {
             throw new ImportException(
                     sizeMessage + ", so it is truncated or is another disk.",
                     "Copy it again, or correct the size in the description.");
@@ -111,7 +118,8 @@ final class ImportedDiskValidator {
         } else {
             message += content instanceof ImageContent.Qcow2 ? "a qcow2 image." : "a VHD image.";
         }
-        if (Files.isRegularFile(file.file()) && ImageChain.formatFromExtension(file.name()).isEmpty()) {
+        if (Files.isRegularFile(file.file())
+                && ImageChain.formatFromExtension(file.name()).isEmpty()) {
             throw new ImportException(
                     message,
                     "%s, and pass the result with --disk %s=PATH. If the guest wrote that header, use the extension .raw instead."
@@ -137,9 +145,11 @@ final class ImportedDiskValidator {
     /**
      * Checks that the file given with {@code --disk} holds the whole disk in its current state,
      * rather than a parent image or a single extent.
+     *
      * @param declaredSource the files listed in the VM description; empty if they cannot be read
      */
-    void checkOverride(ForeignVm.Disk disk, ImageChain override, Optional<DiskSource> declaredSource) {
+    void checkOverride(
+            ForeignVm.Disk disk, ImageChain override, Optional<DiskSource> declaredSource) {
         var file = override.top().file();
         if (declaredSource.orElse(null) instanceof DiskSource.Image image
                 && image.files().contains(file)) {
@@ -157,7 +167,10 @@ final class ImportedDiskValidator {
                 && !declaredFile.reference().endsWith(String.valueOf(file.file().getFileName()))) {
             warn(
                     "Disk %s was running on the snapshot '%s'. The changes in it are left out, unless %s includes them."
-                            .formatted(disk.id(), FileSlice.toDisplayText(declaredFile.reference()), file.name()));
+                            .formatted(
+                                    disk.id(),
+                                    FileSlice.toDisplayText(declaredFile.reference()),
+                                    file.name()));
         }
     }
 

@@ -11,6 +11,7 @@ import java.util.Optional;
  * Resolves file references within the directory of an exported VM. References must stay inside that
  * directory, or an untrusted VM description or disk image could expose any file on this server,
  * including another VM's disk.
+ *
  * @param root the directory, with symbolic links resolved
  */
 record SourceDirectory(Path root) {
@@ -19,6 +20,7 @@ record SourceDirectory(Path root) {
     /**
      * Finds a referenced file. A path outside the root is assumed to be from the original host, so
      * only its file name is used.
+     *
      * @param base the directory against which a relative reference is resolved
      * @return the real path of the file; empty if it is not found
      * @throws ImportException if a relative path or a symbolic link leads outside the root
@@ -26,7 +28,10 @@ record SourceDirectory(Path root) {
     Optional<Path> find(String reference, Path base) throws IOException {
         var unixPath = reference.replace('\\', '/');
         var name = unixPath.substring(unixPath.lastIndexOf('/') + 1);
-        if (name.isEmpty() || name.equals("..") || unixPath.length() > 1024 || unixPath.contains("\0")) {
+        if (name.isEmpty()
+                || name.equals("..")
+                || unixPath.length() > 1024
+                || unixPath.contains("\0")) {
             return Optional.empty();
         }
         var referencedPath = base.resolve(unixPath).normalize();
@@ -54,7 +59,8 @@ record SourceDirectory(Path root) {
     ImportException outsideRootError(String reference) {
         return new ImportException(
                 "The source refers to '%s', which is not a regular file inside %s."
-                        .formatted(FileSlice.toDisplayText(reference), FileSlice.toDisplayText(root)),
+                        .formatted(
+                                FileSlice.toDisplayText(reference), FileSlice.toDisplayText(root)),
                 "If you trust the source, copy the file into that directory. For a VMDK extent, also correct its path in the descriptor.");
     }
 }

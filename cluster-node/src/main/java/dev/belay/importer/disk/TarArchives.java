@@ -68,7 +68,8 @@ final class TarArchives {
                     members.put(
                             normalizeName(entry.getName()),
                             new FileSlice(
-                                    FileSlice.toDisplayText(file + "/" + normalizeName(entry.getName())),
+                                    FileSlice.toDisplayText(
+                                            file + "/" + normalizeName(entry.getName())),
                                     file,
                                     entry.getDataOffset(),
                                     entry.getRealSize(),
@@ -76,7 +77,8 @@ final class TarArchives {
                                     entry.getOrderedSparseHeaders().stream()
                                             .map(sparseHeader ->
                                                     new FileSlice.DataRange(
-                                                            sparseHeader.getOffset(), sparseHeader.getNumbytes()))
+                                                            sparseHeader.getOffset(),
+                                                            sparseHeader.getNumbytes()))
                                             .toList()));
                 }
             }
@@ -84,7 +86,8 @@ final class TarArchives {
             throw new ImportException(
                     "The archive %s is truncated or damaged, or uses an unsupported tar feature: %s."
                             .formatted(
-                                    FileSlice.toDisplayText(file), FileSlice.toDisplayText(String.valueOf(e.getMessage()))),
+                                    FileSlice.toDisplayText(file),
+                                    FileSlice.toDisplayText(String.valueOf(e.getMessage()))),
                     "If tar can extract it, import the extracted .ovf file. Otherwise, export or copy it again.");
         }
         return members;
@@ -118,7 +121,9 @@ final class TarArchives {
                 "The archive %s is truncated or damaged: %s."
                         .formatted(
                                 FileSlice.toDisplayText(file),
-                                reason == null ? "it ends too early" : FileSlice.toDisplayText(reason)),
+                                reason == null
+                                        ? "it ends too early"
+                                        : FileSlice.toDisplayText(reason)),
                 "Export or copy it again.");
     }
 
@@ -180,7 +185,8 @@ final class TarArchives {
 
         byte[] readContent(TarArchiveEntry entry, int maxBytes) {
             if (entry.getSize() > maxBytes || entry.isSparse()) {
-                throw damagedArchiveError(file, entry.getName() + " is larger than " + (maxBytes >> 20) + " MiB");
+                throw damagedArchiveError(
+                        file, entry.getName() + " is larger than " + (maxBytes >> 20) + " MiB");
             }
             remainingReadBudget = entry.getSize();
             var bytes = new byte[(int) entry.getSize()];

@@ -82,7 +82,8 @@ final class VhdxReader {
         var items = parseEntries(metadata, metadata.getShort(10), 32, false);
         var parameters = read(metadataOffset + requireEntry(items, PARAMETERS_GUID).offset(), 8);
         blockSize = parameters.getInt(0);
-        sectorSize = read(metadataOffset + requireEntry(items, SECTOR_SIZE_GUID).offset(), 4).getInt(0);
+        sectorSize =
+                read(metadataOffset + requireEntry(items, SECTOR_SIZE_GUID).offset(), 4).getInt(0);
         size = read(metadataOffset + requireEntry(items, DISK_SIZE_GUID).offset(), 8).getLong(0);
         if (Integer.bitCount(blockSize) != 1
                 || blockSize < MIB
@@ -94,7 +95,11 @@ final class VhdxReader {
             throw damagedFileError("its size, block size or sector size is invalid");
         }
         boolean hasParent = (parameters.getInt(4) & 2) != 0;
-        parentLocator = hasParent ? readParentLocator(metadataOffset, requireEntry(items, PARENT_LOCATOR_GUID)) : Map.of();
+        parentLocator =
+                hasParent
+                        ? readParentLocator(
+                                metadataOffset, requireEntry(items, PARENT_LOCATOR_GUID))
+                        : Map.of();
         if (hasParent && parentPaths().isEmpty()) {
             throw damagedFileError("it does not name its parent");
         }
@@ -123,7 +128,8 @@ final class VhdxReader {
                 .filter(_ -> new String(raw, 0, 4, StandardCharsets.US_ASCII).equals(signature));
     }
 
-    private Map<String, Range> parseEntries(ByteBuffer bytes, int count, int firstOffset, boolean hasLongOffsets) {
+    private Map<String, Range> parseEntries(
+            ByteBuffer bytes, int count, int firstOffset, boolean hasLongOffsets) {
         if (count < 0 || count > MAX_ENTRIES) {
             throw damagedFileError("a table has too many entries");
         }
@@ -132,7 +138,9 @@ final class VhdxReader {
             entries.put(
                     guid(bytes, position),
                     new Range(
-                            hasLongOffsets ? bytes.getLong(position + 16) : unsignedInt(bytes, position + 16),
+                            hasLongOffsets
+                                    ? bytes.getLong(position + 16)
+                                    : unsignedInt(bytes, position + 16),
                             unsignedInt(bytes, position + (hasLongOffsets ? 24 : 20))));
         }
         return entries;
@@ -186,7 +194,8 @@ final class VhdxReader {
     boolean isChildOf(VhdxReader parent) {
         return Stream.of("parent_linkage", "parent_linkage2")
                 .anyMatch(key ->
-                        ("{" + parent.dataWriteGuid + "}").equalsIgnoreCase(parentLocator.get(key)));
+                        ("{" + parent.dataWriteGuid + "}")
+                                .equalsIgnoreCase(parentLocator.get(key)));
     }
 
     /** Passes each changed range of a differencing disk to the sink. */
@@ -203,14 +212,28 @@ final class VhdxReader {
                 case BLOCK_ZERO, BLOCK_UNMAPPED -> {
                     Arrays.fill(buffer, (byte) 0);
                     for (int position = 0; position < length; position += buffer.length) {
-                        sink.write(offset + position, buffer, Math.min(buffer.length, length - position));
+                        sink.write(
+                                offset + position,
+                                buffer,
+                                Math.min(buffer.length, length - position));
                     }
                 }
                 case BLOCK_FULLY_PRESENT -> copy(fileOffset(entry), offset, length, buffer, sink);
                 case BLOCK_PARTIALLY_PRESENT -> {
-                    long bitmapOffset = fileOffset(readTableEntry(block / blocksPerGroup * (blocksPerGroup + 1) + blocksPerGroup));
+                    long bitmapOffset =
+                            fileOffset(
+                                    readTableEntry(
+                                            block / blocksPerGroup * (blocksPerGroup + 1)
+                                                    + blocksPerGroup));
                     var presentSectors =
-                            BitSet.valueOf(read(bitmapOffset + block % blocksPerGroup * sectorsPerBlock / 8, sectorsPerBlock / 8))
+                            BitSet.valueOf(
+                                            read(
+                                                    bitmapOffset
+                                                            + block
+                                                                    % blocksPerGroup
+                                                                    * sectorsPerBlock
+                                                                    / 8,
+                                                    sectorsPerBlock / 8))
                                     .get(0, length / sectorSize);
                     for (int from = presentSectors.nextSetBit(0); from >= 0; ) {
                         int to = presentSectors.nextClearBit(from);
@@ -246,7 +269,8 @@ final class VhdxReader {
         return entry & -MIB;
     }
 
-    private void copy(long fileOffset, long diskOffset, int length, byte[] buffer, Sink sink) throws IOException {
+    private void copy(long fileOffset, long diskOffset, int length, byte[] buffer, Sink sink)
+            throws IOException {
         for (int position = 0; position < length; position += buffer.length) {
             int pieceLength = Math.min(buffer.length, length - position);
             readFully(fileOffset + position, ByteBuffer.wrap(buffer, 0, pieceLength));
@@ -288,6 +312,7 @@ final class VhdxReader {
 
     private ImportException damagedFileError(String reason) {
         return new ImportException(
-                "%s is truncated or damaged: %s.".formatted(displayName, reason), "Export or copy it again.");
+                "%s is truncated or damaged: %s.".formatted(displayName, reason),
+                "Export or copy it again.");
     }
 }

@@ -1,8 +1,8 @@
 package dev.belay.importer.disk;
 
-import dev.belay.importer.VmDescriptionParser;
 import dev.belay.importer.ForeignVm;
 import dev.belay.importer.ImportException;
+import dev.belay.importer.VmDescriptionParser;
 import java.io.IOException;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
@@ -49,12 +49,17 @@ final class VmExport {
 
     private final byte[] description;
 
-    private VmExport(Path file, Map<String, FileSlice> ovaMembers, String descriptionName, byte[] description) {
+    private VmExport(
+            Path file,
+            Map<String, FileSlice> ovaMembers,
+            String descriptionName,
+            byte[] description) {
         this.file = file;
         var parent = parent(file);
         this.directory =
                 new SourceDirectory(
-                        parent.endsWith(HYPER_V_CONFIG_DIRECTORY) && descriptionName.matches("(?i).*\\.(vmcx|xml)")
+                        parent.endsWith(HYPER_V_CONFIG_DIRECTORY)
+                                        && descriptionName.matches("(?i).*\\.(vmcx|xml)")
                                 ? parent(parent)
                                 : parent);
         this.ovaMembers = ovaMembers;
@@ -77,18 +82,21 @@ final class VmExport {
                     "Restore it in Proxmox, and import the VM's .conf file and disks.");
         }
         if (!TarArchives.isArchive(head)) {
-            return new VmExport(file, Map.of(), String.valueOf(file.getFileName()), readLimited(wholeFile));
+            return new VmExport(
+                    file, Map.of(), String.valueOf(file.getFileName()), readLimited(wholeFile));
         }
         try (var tar = new TarArchives.SequentialReader(file)) {
             var firstEntry = tar.next();
-            var firstName = firstEntry.map(entry -> TarArchives.normalizeName(entry.getName())).orElse("");
+            var firstName =
+                    firstEntry.map(entry -> TarArchives.normalizeName(entry.getName())).orElse("");
             if (firstName.startsWith("Ref:")) {
                 throw new ImportException(
                         "The XVA %s does not start with ova.xml.".formatted(wholeFile.name()),
                         "Pack it in order: tar --sort=name -cf new.xva ova.xml Ref:*");
             }
             if (firstName.equals(XVA_DESCRIPTION)) {
-                var content = tar.readContent(firstEntry.orElseThrow(), VmDescriptionParser.MAX_BYTES);
+                var content =
+                        tar.readContent(firstEntry.orElseThrow(), VmDescriptionParser.MAX_BYTES);
                 return new VmExport(file, Map.of(), XVA_DESCRIPTION, content);
             }
         }
@@ -131,18 +139,24 @@ final class VmExport {
 
     private static Path findDescription(Path directory) throws IOException {
         var hyperVDirectory = directory.resolve(HYPER_V_CONFIG_DIRECTORY);
-        var searchDirectory = Files.isDirectory(hyperVDirectory, LinkOption.NOFOLLOW_LINKS) ? hyperVDirectory : directory;
+        var searchDirectory =
+                Files.isDirectory(hyperVDirectory, LinkOption.NOFOLLOW_LINKS)
+                        ? hyperVDirectory
+                        : directory;
         for (var glob : DESCRIPTION_GLOBS) {
             var candidates = list(searchDirectory, glob);
             if (candidates.size() > 1) {
                 throw new ImportException(
                         "%s contains several VM descriptions: %s."
                                 .formatted(
-                                        FileSlice.toDisplayText(searchDirectory), FileSlice.toDisplayText(String.join(", ", candidates))),
+                                        FileSlice.toDisplayText(searchDirectory),
+                                        FileSlice.toDisplayText(String.join(", ", candidates))),
                         "Pass the path of one of them.");
             }
             if (!candidates.isEmpty()) {
-                return new SourceDirectory(directory).find(candidates.first(), searchDirectory).orElseThrow();
+                return new SourceDirectory(directory)
+                        .find(candidates.first(), searchDirectory)
+                        .orElseThrow();
             }
         }
         throw new ImportException(
@@ -203,7 +217,9 @@ final class VmExport {
      */
     Optional<FileSlice> find(String reference) throws IOException {
         var literalMatch = findFile(reference);
-        return literalMatch.isEmpty() && isOvf(descriptionName) ? findFile(unescape(reference)) : literalMatch;
+        return literalMatch.isEmpty() && isOvf(descriptionName)
+                ? findFile(unescape(reference))
+                : literalMatch;
     }
 
     private static String unescape(String url) {
@@ -224,8 +240,11 @@ final class VmExport {
 
     private Optional<FileSlice> findFile(String reference) throws IOException {
         if (isOva()) {
-            return Optional.ofNullable(ovaMembers.get(TarArchives.normalizeName(archivePrefix() + reference)))
-                    .or(() -> Optional.ofNullable(ovaMembers.get(TarArchives.normalizeName(reference))));
+            return Optional.ofNullable(
+                            ovaMembers.get(TarArchives.normalizeName(archivePrefix() + reference)))
+                    .or(() ->
+                            Optional.ofNullable(
+                                    ovaMembers.get(TarArchives.normalizeName(reference))));
         }
         var match = directory.find(reference, parent(file));
         return match.isPresent() ? Optional.of(FileSlice.of(match.get())) : Optional.empty();
@@ -245,8 +264,8 @@ final class VmExport {
                 try {
                     find(line.getKey())
                             .filter(usedFiles::contains)
-                            .ifPresent(
-                                    usedFile -> checksums.add(new FileChecksum(usedFile, line.getValue())));
+                            .ifPresent(usedFile ->
+                                    checksums.add(new FileChecksum(usedFile, line.getValue())));
                 } catch (ImportException _) {
                     // The file is outside the export, so the import does not use it.
                 }

@@ -21,7 +21,8 @@ final class XvaDiskExtractor {
     /** XenServer writes chunks of 1 MiB. */
     private static final int MAX_CHUNK_BYTES = 16 << 20;
 
-    private static final Pattern CHUNK_NAME = Pattern.compile("(.+)/(\\d{1,9})(\\.checksum|\\.xxhash)?");
+    private static final Pattern CHUNK_NAME =
+            Pattern.compile("(.+)/(\\d{1,9})(\\.checksum|\\.xxhash)?");
 
     private final Path archive;
     private final Map<String, DiskCursor> disks = new HashMap<>();
@@ -49,22 +50,28 @@ final class XvaDiskExtractor {
 
     /**
      * Writes each disk to its target file.
+     *
      * @param targets the targets, keyed by the disk's directory in the archive
      */
     static void extract(
-            Path archive, Map<String, Target> targets, ImportMonitor monitor, DoubleConsumer progress)
+            Path archive,
+            Map<String, Target> targets,
+            ImportMonitor monitor,
+            DoubleConsumer progress)
             throws IOException {
         var extractor = new XvaDiskExtractor(archive);
         try (var tar = new TarArchives.SequentialReader(archive)) {
             for (var target : targets.entrySet()) {
                 var writer = new RawDiskWriter(target.getValue().file(), monitor);
-                extractor.disks.put(target.getKey(), new DiskCursor(writer, target.getValue().size()));
+                extractor.disks.put(
+                        target.getKey(), new DiskCursor(writer, target.getValue().size()));
                 writer.setLength(target.getValue().size());
             }
             for (var entry = tar.next(); entry.isPresent(); entry = tar.next()) {
                 monitor.check();
                 extractor.processEntry(
-                        TarArchives.normalizeName(entry.get().getName()), tar.readContent(entry.get(), MAX_CHUNK_BYTES));
+                        TarArchives.normalizeName(entry.get().getName()),
+                        tar.readContent(entry.get(), MAX_CHUNK_BYTES));
                 progress.accept(tar.fractionRead());
             }
             // The last chunk is exported even if it is all zeros, so a disk that ends early is
@@ -96,11 +103,13 @@ final class XvaDiskExtractor {
             throw TarArchives.damagedArchiveError(archive, name + " does not follow its chunk");
         } else if (!lastChunkChecksum(matcher.group(3))
                 .equalsIgnoreCase(new String(content, StandardCharsets.US_ASCII).strip())) {
-            throw TarArchives.damagedArchiveError(archive, lastChunkName + " does not match its checksum");
+            throw TarArchives.damagedArchiveError(
+                    archive, lastChunkName + " does not match its checksum");
         }
     }
 
-    private void writeChunk(DiskCursor disk, String name, long chunkNumber, byte[] chunk) throws IOException {
+    private void writeChunk(DiskCursor disk, String name, long chunkNumber, byte[] chunk)
+            throws IOException {
         if (chunkNumber <= disk.lastChunkNumber || (disk.chunkSize == 0 && chunkNumber > 0)) {
             throw TarArchives.damagedArchiveError(archive, name + " is out of order");
         }
@@ -109,7 +118,8 @@ final class XvaDiskExtractor {
         }
         disk.offset += (chunkNumber - disk.lastChunkNumber - 1) * disk.chunkSize;
         if (disk.offset + chunk.length > disk.size) {
-            throw TarArchives.damagedArchiveError(archive, name + " lies beyond the end of its disk");
+            throw TarArchives.damagedArchiveError(
+                    archive, name + " lies beyond the end of its disk");
         }
         disk.writer.write(disk.offset, chunk, chunk.length);
         disk.offset += chunk.length;

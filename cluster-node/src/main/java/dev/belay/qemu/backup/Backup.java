@@ -3,9 +3,9 @@ package dev.belay.qemu.backup;
 import dev.belay.backup.BackupSeries;
 import dev.belay.backup.BackupWriter;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.job.ProgressLine;
-import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressStream;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
@@ -82,6 +82,7 @@ public final class Backup {
     /**
      * Starts a backup, and returns once the state of the disks has been captured. Call this on a
      * platform thread, because unresponsive backup storage can block it indefinitely.
+     *
      * @param onEarlyFailure runs if this method fails before {@code opener} has returned a source
      */
     public static Backup start(
@@ -112,8 +113,9 @@ public final class Backup {
 
     /**
      * Starts a background task that removes any snapshot left by an earlier node process.
+     *
      * @param isNewBackupRunning whether a new backup has started; if so, that backup removes the
-     * stale snapshot instead
+     *     stale snapshot instead
      */
     public static void removeStaleSnapshot(Replica replica, BooleanSupplier isNewBackupRunning) {
         SnapshotHandle.removeStale(replica, isNewBackupRunning);
@@ -136,7 +138,8 @@ public final class Backup {
     }
 
     private boolean isInDisksDirectory() {
-        return Path.of(job.parameters().directory()).startsWith(settings.disksDir().toAbsolutePath());
+        return Path.of(job.parameters().directory())
+                .startsWith(settings.disksDir().toAbsolutePath());
     }
 
     private void run(Map<String, RawDisk> disks, RemovalGuard guard, BulkQueue queue) {
@@ -164,7 +167,9 @@ public final class Backup {
                         heartbeat();
                         reporter.reportBytes(
                                 BackupCopy.COPY_PHASE_PERCENT
-                                        + bytesRead.percent() * (100 - BackupCopy.COPY_PHASE_PERCENT) / 100,
+                                        + bytesRead.percent()
+                                                * (100 - BackupCopy.COPY_PHASE_PERCENT)
+                                                / 100,
                                 bytesRead.done(),
                                 bytesRead.total());
                     });
@@ -183,7 +188,9 @@ public final class Backup {
             isFinished = true;
             source.release();
             log.warn("Backup of {} failed", job.disks().vm(), e);
-            reporter.send(ProgressLine.failed(abortReason.isEmpty() ? describeFailure(job, e) : abortReason));
+            reporter.send(
+                    ProgressLine.failed(
+                            abortReason.isEmpty() ? describeFailure(job, e) : abortReason));
             writer.discard();
         } finally {
             runExited.countDown();
@@ -211,9 +218,10 @@ public final class Backup {
                 if (abortReason.isEmpty()
                         && !isPruning
                         && lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
-                    reporter.send(ProgressLine.failed(
-                            "No progress for %d minutes. Check that the backup storage is responding."
-                                    .formatted(Tool.STALL_TIMEOUT.toMinutes())));
+                    reporter.send(
+                            ProgressLine.failed(
+                                    "No progress for %d minutes. Check that the backup storage is responding."
+                                            .formatted(Tool.STALL_TIMEOUT.toMinutes())));
                     progressJob.close();
                 }
             }
@@ -270,7 +278,8 @@ public final class Backup {
                     .formatted(target, job.disks().server());
         }
         return failure instanceof IOException
-                ? "Cannot access %s. Check that %s is mounted and writable.".formatted(reason, target)
+                ? "Cannot access %s. Check that %s is mounted and writable."
+                        .formatted(reason, target)
                 : reason;
     }
 

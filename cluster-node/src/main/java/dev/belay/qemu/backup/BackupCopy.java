@@ -33,9 +33,14 @@ final class BackupCopy {
 
     /**
      * Creates the copy job.
+     *
      * @param checkCanceled called several times a second; throws to cancel the work
      */
-    BackupCopy(QemuSettings settings, BackupWriter writer, ProgressStream reporter, Runnable checkCanceled) {
+    BackupCopy(
+            QemuSettings settings,
+            BackupWriter writer,
+            ProgressStream reporter,
+            Runnable checkCanceled) {
         this.writer = writer;
         this.images = new BackupImages(settings, checkCanceled);
         this.reporter = reporter;
@@ -46,7 +51,11 @@ final class BackupCopy {
         reporter.reportBytes(0, 0);
         var disks = new ArrayList<Disk>();
         for (var source : new TreeMap<>(sources).entrySet()) {
-            disks.add(new Disk(source.getKey(), source.getValue(), images.readDataMap(source.getValue())));
+            disks.add(
+                    new Disk(
+                            source.getKey(),
+                            source.getValue(),
+                            images.readDataMap(source.getValue())));
         }
         writer.chooseParent();
         var damage = copyAndVerifyChain(disks);
@@ -93,14 +102,17 @@ final class BackupCopy {
             LongConsumer progress =
                     bytes ->
                             reporter.reportBytes(
-                                    new ByteCount(copiedBefore + bytes, total).percent() * COPY_PHASE_PERCENT / 100,
+                                    new ByteCount(copiedBefore + bytes, total).percent()
+                                            * COPY_PHASE_PERCENT
+                                            / 100,
                                     copiedBefore + bytes,
                                     total);
             var image = writer.imagePath(disk.name());
             var base = writer.backingImage(disk.name());
             if (base.isPresent()) {
                 changed |=
-                        images.saveChanges(disk.source(), disk.dataMap(), base.get(), image, progress);
+                        images.saveChanges(
+                                disk.source(), disk.dataMap(), base.get(), image, progress);
             } else {
                 images.save(disk.source(), disk.dataMap(), image, progress);
                 changed = true;

@@ -21,6 +21,7 @@ final class BackupImages {
 
     /**
      * Creates the image writer.
+     *
      * @param checkCanceled called several times a second; throws to cancel the work
      */
     BackupImages(QemuSettings settings, Runnable checkCanceled) {
@@ -41,22 +42,28 @@ final class BackupImages {
 
     /**
      * Saves a whole disk.
+     *
      * @param progress receives the number of data bytes saved so far
      */
-    void save(RawDisk disk, DataMap dataMap, Path target, LongConsumer progress) throws IOException {
+    void save(RawDisk disk, DataMap dataMap, Path target, LongConsumer progress)
+            throws IOException {
         var convert =
                 command("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
                         .with("-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
-        run(convert.toTool(), status -> progress.accept(status.processedBytes(dataMap.dataBytes())));
+        run(
+                convert.toTool(),
+                status -> progress.accept(status.processedBytes(dataMap.dataBytes())));
     }
 
     /**
      * Saves only the blocks that differ from an earlier image. This compares the contents instead
      * of using QEMU's dirty bitmaps, because those do not survive a failover.
+     *
      * @param base the path of the earlier image, relative to the new file's directory
      * @return whether anything differs
      */
-    boolean saveChanges(RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer progress)
+    boolean saveChanges(
+            RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer progress)
             throws IOException {
         var baseMap = readDataMap(target.resolveSibling(base).toString(), "qcow2");
         var chunks = dataMap.union(baseMap);
@@ -67,7 +74,11 @@ final class BackupImages {
             var source = RangeImage.write(rangeImage, disk, dataMap.size(), chunks, base);
             // Guests write 4 KiB blocks. With larger qcow2 clusters, unchanged neighboring blocks
             // would be saved too.
-            var options = ZSTD + (dataMap.size() <= SMALL_CLUSTER_MAX_DISK_BYTES ? ",cluster_size=4096" : "");
+            var options =
+                    ZSTD
+                            + (dataMap.size() <= SMALL_CLUSTER_MAX_DISK_BYTES
+                                    ? ",cluster_size=4096"
+                                    : "");
             var create =
                     command("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
                             .with("-b", source, target.toString(), Long.toString(dataMap.size()));
@@ -80,7 +91,11 @@ final class BackupImages {
                     status -> {
                         // qemu-img rebase reports the compared bytes as a fraction of the whole
                         // disk, although it compares only part of the disk. Rescale that fraction.
-                        double fractionDone = Math.min(1, (double) status.processedBytes(dataMap.size()) / comparedBytes);
+                        double fractionDone =
+                                Math.min(
+                                        1,
+                                        (double) status.processedBytes(dataMap.size())
+                                                / comparedBytes);
                         progress.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
             return Files.size(target) > emptyImageBytes || baseMap.size() != dataMap.size();

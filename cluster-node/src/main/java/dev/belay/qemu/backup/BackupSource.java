@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 public interface BackupSource {
     /**
      * Captures the point-in-time state of the disks.
+     *
      * @param onUnavailable receives the reason if the disks later become unavailable
      * @return the disks by name
      */

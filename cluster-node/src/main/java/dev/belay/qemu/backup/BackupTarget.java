@@ -21,6 +21,7 @@ final class BackupTarget {
 
     /**
      * A mounted file system.
+     *
      * @param point the mount point
      * @param fileSystem the type and source; for a bind mount, also the mounted subdirectory
      */
@@ -86,7 +87,8 @@ final class BackupTarget {
             var problem =
                     job.history()
                             .flatMap(history ->
-                                    mountCheck.checkEarlierBackupsExist(history)
+                                    mountCheck
+                                            .checkEarlierBackupsExist(history)
                                             .or(() ->
                                                     mountCheck.checkMountUnchanged(
                                                             job.disks().server(),

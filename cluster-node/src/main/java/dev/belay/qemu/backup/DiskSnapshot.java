@@ -64,6 +64,7 @@ final class DiskSnapshot {
 
     /**
      * Creates the block nodes in advance, so that {@link #take} needs only one command.
+     *
      * @param scratchFile an unused path on a local disk
      */
     void prepare(Path scratchFile) throws IOException {
@@ -81,7 +82,10 @@ final class DiskSnapshot {
     /** Exports the snapshot over NBD. */
     void addExports() {
         for (var diskIndex : diskIndexes) {
-            run("blockdev-add", blockNodeOptions("snapshot-access", exportName(diskIndex)).put("file", "cbw" + diskIndex));
+            run(
+                    "blockdev-add",
+                    blockNodeOptions("snapshot-access", exportName(diskIndex))
+                            .put("file", "cbw" + diskIndex));
             run(
                     "block-export-add",
                     QmpClient.arguments()
@@ -96,7 +100,10 @@ final class DiskSnapshot {
         long size = diskSize(diskIndex);
         try (var file = new RandomAccessFile(scratchFile.toFile(), "rw")) {
             file.setLength(size);
-            run("blockdev-add", blockNodeOptions("file", "kept" + diskIndex).put("filename", scratchFile.toString()));
+            run(
+                    "blockdev-add",
+                    blockNodeOptions("file", "kept" + diskIndex)
+                            .put("filename", scratchFile.toString()));
         } finally {
             Files.deleteIfExists(scratchFile);
         }
@@ -110,7 +117,8 @@ final class DiskSnapshot {
     }
 
     private long diskSize(int diskIndex) {
-        return queryBlockNodes().valueStream()
+        return queryBlockNodes()
+                .valueStream()
                 .filter(blockNode -> blockNode.path("node-name").asText().equals("leg" + diskIndex))
                 .mapToLong(blockNode -> blockNode.path("image").path("virtual-size").asLong())
                 .findFirst()
@@ -132,7 +140,11 @@ final class DiskSnapshot {
             }
         }
         if (!Await.until(
-                QMP_TIMEOUT, () -> diskIndexes.stream().noneMatch(diskIndex -> queryExportIds().contains(exportName(diskIndex))))) {
+                QMP_TIMEOUT,
+                () ->
+                        diskIndexes.stream()
+                                .noneMatch(diskIndex ->
+                                        queryExportIds().contains(exportName(diskIndex))))) {
             throw new HypervisorException(
                     "The storage daemon is still exporting a previous snapshot.", false);
         }
@@ -159,7 +171,10 @@ final class DiskSnapshot {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
         for (var diskIndex : diskIndexes) {
-            options.add(blockNodeOptions("raw", "leg" + diskIndex).put("file", childPrefix + diskIndex).put("discard", "unmap"));
+            options.add(
+                    blockNodeOptions("raw", "leg" + diskIndex)
+                            .put("file", childPrefix + diskIndex)
+                            .put("discard", "unmap"));
         }
         run("blockdev-reopen", arguments, timeout);
     }

@@ -23,6 +23,7 @@ public final class OfflineSource implements BackupSource {
 
     /**
      * Records the files' attributes, to detect later changes.
+     *
      * @param files the disk files by disk name; no process may have them open
      */
     public OfflineSource(Map<String, Path> files, int priority, Runnable onRelease)

@@ -38,11 +38,13 @@ final class RangeImage {
 
     /**
      * Writes the image, and returns the {@code json:} file name to pass to qemu-img.
+     *
      * @param base the path of the earlier backup's image, relative to the new file's directory
      */
     static String write(Path file, RawDisk disk, long size, BitSet chunks, Path base)
             throws IOException {
-        int l2TableCount = Math.toIntExact(Math.ceilDiv(size, CLUSTER_BYTES * (CLUSTER_BYTES / Long.BYTES)));
+        int l2TableCount =
+                Math.toIntExact(Math.ceilDiv(size, CLUSTER_BYTES * (CLUSTER_BYTES / Long.BYTES)));
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(0);
             out.write(header(size, l2TableCount, base));
@@ -52,7 +54,9 @@ final class RangeImage {
             }
             out.seek(L2_OFFSET);
             var entries = ByteBuffer.allocate(ENTRIES_PER_WRITE * Long.BYTES);
-            for (int firstChunk = 0; firstChunk < chunks.length(); firstChunk += ENTRIES_PER_WRITE) {
+            for (int firstChunk = 0;
+                    firstChunk < chunks.length();
+                    firstChunk += ENTRIES_PER_WRITE) {
                 entries.clear();
                 for (int chunk = firstChunk; entries.hasRemaining(); chunk++) {
                     entries.putLong(chunks.get(chunk) ? IN_USE | (chunk * CLUSTER_BYTES) : 0);

@@ -37,6 +37,7 @@ final class SnapshotHandle {
 
     /**
      * Starts holding the snapshot.
+     *
      * @param onLowSpace receives the reason if the snapshot is removed early
      * @param onRemoved runs after the snapshot has been removed
      */
@@ -51,7 +52,10 @@ final class SnapshotHandle {
         this.snapshot = snapshot;
         this.onLowSpace = onLowSpace;
         this.onRemoved = onRemoved;
-        Thread.ofPlatform().daemon().name("snapshot-" + replica.runRight().vm()).start(this::holdUntilReleased);
+        Thread.ofPlatform()
+                .daemon()
+                .name("snapshot-" + replica.runRight().vm())
+                .start(this::holdUntilReleased);
     }
 
     /** Triggers the snapshot's removal and returns immediately. */
@@ -108,7 +112,8 @@ final class SnapshotHandle {
      * Retries the removal until it succeeds. Stops early if a new backup starts or the VM's
      * processes exit, because either event also discards the snapshot.
      */
-    private static void removeWithRetries(DiskSnapshot snapshot, Replica replica, BooleanSupplier isNewBackupRunning) {
+    private static void removeWithRetries(
+            DiskSnapshot snapshot, Replica replica, BooleanSupplier isNewBackupRunning) {
         boolean warned = false;
         while (replica.isRunning() && !isNewBackupRunning.getAsBoolean()) {
             try {

@@ -3,8 +3,8 @@ package dev.belay.qemu.backup;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -33,14 +33,20 @@ public final class SnapshotSource implements BackupSource {
 
     /**
      * Creates a source whose snapshot is taken by {@link #open}.
+     *
      * @param onRelease runs once, after the snapshot has been removed
      */
     public SnapshotSource(
-            QemuSettings settings, Replica replica, ExclusiveExecutor executor, Runnable onRelease) {
+            QemuSettings settings,
+            Replica replica,
+            ExclusiveExecutor executor,
+            Runnable onRelease) {
         this.settings = settings;
         this.replica = replica;
         this.executor = executor;
-        snapshot = new DiskSnapshot(replica::storageQmp, replica.manifest().spec().mirroredDiskIndexes());
+        snapshot =
+                new DiskSnapshot(
+                        replica::storageQmp, replica.manifest().spec().mirroredDiskIndexes());
         handle = new SnapshotHandle(settings, replica, snapshot, abortReason::complete, onRelease);
     }
 
@@ -53,8 +59,12 @@ public final class SnapshotSource implements BackupSource {
                 settings.disksDir()
                         .resolve(
                                 "%s.%s.old"
-                                        .formatted(replica.runRight().vm(), replica.runRight().epoch()));
-        replica.files().grants(ReplicaFiles.Role.STORAGE).set("backup", List.of(AccessGrant.write(scratchFile)));
+                                        .formatted(
+                                                replica.runRight().vm(),
+                                                replica.runRight().epoch()));
+        replica.files()
+                .grants(ReplicaFiles.Role.STORAGE)
+                .set("backup", List.of(AccessGrant.write(scratchFile)));
         snapshot.prepare(scratchFile);
         executor.run(snapshot::take);
         snapshot.addExports();
@@ -95,7 +105,9 @@ public final class SnapshotSource implements BackupSource {
         for (int index : manifest.spec().mirroredDiskIndexes()) {
             try (var disk =
                     NbdClient.open(
-                            settings.nbdAddress(), manifest.nbdPort(), DiskSnapshot.exportName(index))) {
+                            settings.nbdAddress(),
+                            manifest.nbdPort(),
+                            DiskSnapshot.exportName(index))) {
                 disk.read(0, 512);
             } catch (NbdClient.DiskError _) {
                 return Optional.of(

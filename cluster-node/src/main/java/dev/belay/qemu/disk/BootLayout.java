@@ -55,11 +55,13 @@ public enum BootLayout {
 
     static BootLayout of(byte[] head) {
         var disk = ByteBuffer.wrap(Arrays.copyOf(head, HEAD_BYTES)).order(ByteOrder.LITTLE_ENDIAN);
-        boolean hasBootCode = IntStream.range(0, BOOT_CODE_BYTES).anyMatch(offset -> disk.get(offset) != 0);
+        boolean hasBootCode =
+                IntStream.range(0, BOOT_CODE_BYTES).anyMatch(offset -> disk.get(offset) != 0);
         if (disk.getShort(SECTOR_BYTES - 2) != (short) 0xAA55) {
             return EITHER_OR_UNKNOWN;
         }
-        if (new String(disk.array(), SECTOR_BYTES, 8, StandardCharsets.ISO_8859_1).equals("EFI PART")) {
+        if (new String(disk.array(), SECTOR_BYTES, 8, StandardCharsets.ISO_8859_1)
+                .equals("EFI PART")) {
             return ofGpt(disk, hasBootCode);
         }
         var partitionTypes =
@@ -71,22 +73,31 @@ public enum BootLayout {
         if (!hasBootCode) {
             return partitionTypes.contains(MBR_ESP_TYPE) ? UEFI_ONLY : EITHER_OR_UNKNOWN;
         }
-        return !partitionTypes.isEmpty() && partitionTypes.stream().noneMatch(MBR_UEFI_READABLE_TYPES::contains)
+        return !partitionTypes.isEmpty()
+                        && partitionTypes.stream().noneMatch(MBR_UEFI_READABLE_TYPES::contains)
                 ? BIOS_ONLY
                 : EITHER_OR_UNKNOWN;
     }
 
     private static BootLayout ofGpt(ByteBuffer disk, boolean hasBootCode) {
-        int tableOffset = Math.clamp(disk.getLong(SECTOR_BYTES + 72), 0, HEAD_BYTES / SECTOR_BYTES) * SECTOR_BYTES;
-        int entryCount = Math.clamp(disk.getInt(SECTOR_BYTES + 80), 0, (HEAD_BYTES - tableOffset) / GPT_ENTRY_BYTES);
+        int tableOffset =
+                Math.clamp(disk.getLong(SECTOR_BYTES + 72), 0, HEAD_BYTES / SECTOR_BYTES)
+                        * SECTOR_BYTES;
+        int entryCount =
+                Math.clamp(
+                        disk.getInt(SECTOR_BYTES + 80),
+                        0,
+                        (HEAD_BYTES - tableOffset) / GPT_ENTRY_BYTES);
         var entries =
                 IntStream.range(0, entryCount)
-                        .mapToObj(i -> disk.slice(tableOffset + i * GPT_ENTRY_BYTES, GPT_ENTRY_BYTES))
+                        .mapToObj(
+                                i -> disk.slice(tableOffset + i * GPT_ENTRY_BYTES, GPT_ENTRY_BYTES))
                         .toList();
         boolean hasBiosPartition =
                 entries.stream()
                         .anyMatch(entry ->
-                                isType(entry, BIOS_BOOT_GUID) || (entry.get(48) & LEGACY_BOOTABLE_FLAG) != 0);
+                                isType(entry, BIOS_BOOT_GUID)
+                                        || (entry.get(48) & LEGACY_BOOTABLE_FLAG) != 0);
         if (entries.stream().noneMatch(entry -> isType(entry, ESP_GUID))) {
             return hasBootCode && hasBiosPartition ? BIOS_ONLY : EITHER_OR_UNKNOWN;
         }

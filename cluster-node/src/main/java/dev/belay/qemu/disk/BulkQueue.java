@@ -58,13 +58,15 @@ public final class BulkQueue {
 
     /**
      * Blocks until the job may run. The caller must close the slot when the job ends.
+     *
      * @param jobKind a generic label such as "backups"; it is shown even to users who have no
-     * access to the job's VM
+     *     access to the job's VM
      * @param whileWaiting receives the labels of the running jobs several times a second; it can
-     * throw to cancel the wait
+     *     throw to cancel the wait
      * @throws CancellationException if the thread is interrupted
      */
-    public Slot enter(Urgency urgency, int priority, String jobKind, Consumer<String> whileWaiting) {
+    public Slot enter(
+            Urgency urgency, int priority, String jobKind, Consumer<String> whileWaiting) {
         var slot = new Slot(urgency, priority, jobKind);
         add(slot);
         try {
@@ -80,7 +82,11 @@ public final class BulkQueue {
 
     /** Like {@link #enter}, but a small job starts at once and does not count as running. */
     public Slot enterIfLarge(
-            long bytes, Urgency urgency, int priority, String jobKind, Consumer<String> whileWaiting) {
+            long bytes,
+            Urgency urgency,
+            int priority,
+            String jobKind,
+            Consumer<String> whileWaiting) {
         return isLarge(bytes, urgency)
                 ? enter(urgency, priority, jobKind, whileWaiting)
                 : new Slot(urgency, priority, jobKind);
@@ -119,7 +125,8 @@ public final class BulkQueue {
         return sameOrHigherRank < MAX_PER_RANK && sameUrgency < MAX_PER_URGENCY;
     }
 
-    @SuppressWarnings("WaitNotInLoop") // The loop is in enter(), whose callback must run without the lock.
+    @SuppressWarnings(
+            "WaitNotInLoop") // The loop is in enter(), whose callback must run without the lock.
     private synchronized boolean awaitStart(Slot slot) {
         try {
             if (!running.contains(slot)) {

@@ -44,13 +44,17 @@ public final class ChunkSet {
                         firstChunk -> chunks.nextSetBit(rangeEnd(firstChunk, maxGap)))
                 .mapToObj(firstChunk -> {
                     long from = firstChunk * chunkSize;
-                    return new Range(from, Math.min(diskSize, rangeEnd(firstChunk, maxGap) * chunkSize) - from);
+                    return new Range(
+                            from,
+                            Math.min(diskSize, rangeEnd(firstChunk, maxGap) * chunkSize) - from);
                 });
     }
 
     private int rangeEnd(int firstChunk, int maxGap) {
         int end = firstChunk;
-        for (int next = firstChunk; next >= 0 && next - end <= maxGap; next = chunks.nextSetBit(end)) {
+        for (int next = firstChunk;
+                next >= 0 && next - end <= maxGap;
+                next = chunks.nextSetBit(end)) {
             end = chunks.nextClearBit(next);
         }
         return end;

@@ -15,6 +15,7 @@ public interface CopyMonitor {
 
     /**
      * Waits until the server has capacity for another copy operation, then runs it.
+     *
      * @param bytes the amount of data to copy
      */
     default void runWhenAdmitted(long bytes, Await.Step copy) throws IOException {

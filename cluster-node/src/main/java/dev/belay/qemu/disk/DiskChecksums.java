@@ -1,9 +1,9 @@
 package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
+import dev.belay.os.Await;
 import dev.belay.os.Failures;
 import dev.belay.os.SparseFile;
-import dev.belay.os.Await;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
@@ -62,6 +62,7 @@ public final class DiskChecksums implements AutoCloseable {
     public interface ProgressListener {
         /**
          * Reports the bytes hashed so far.
+         *
          * @param total the bytes that have to be read, excluding holes
          */
         void onProgress(long done, long total) throws IOException;
@@ -122,19 +123,23 @@ public final class DiskChecksums implements AutoCloseable {
     /**
      * Hashes the file, using the same cache mode as the QEMU storage daemon. The daemon may write
      * to a chunk meanwhile, in which case that chunk's hash is meaningless.
+     *
      * @param key the hash key; both servers must use the same key, and must not reuse it for other
-     * copies. See {@link ChunkHash}.
+     *     copies. See {@link ChunkHash}.
      */
-    public static DiskChecksums of(Path path, long key, ProgressListener listener) throws IOException {
+    public static DiskChecksums of(Path path, long key, ProgressListener listener)
+            throws IOException {
         return of(path, key, listener, false);
     }
 
     /**
      * Hashes the file.
+     *
      * @param tolerateReadErrors if true, an unreadable chunk causes no exception and later counts
-     * as differing
+     *     as differing
      */
-    public static DiskChecksums of(Path path, long key, ProgressListener listener, boolean tolerateReadErrors)
+    public static DiskChecksums of(
+            Path path, long key, ProgressListener listener, boolean tolerateReadErrors)
             throws IOException {
         var checksums = new DiskChecksums(Files.size(path));
         try {
@@ -146,23 +151,33 @@ public final class DiskChecksums implements AutoCloseable {
         }
     }
 
-    private void compute(Path path, long key, ProgressListener listener, boolean tolerateReadErrors) throws IOException {
+    private void compute(Path path, long key, ProgressListener listener, boolean tolerateReadErrors)
+            throws IOException {
         long chunkSize = chunkSize(diskSize);
-        var dataChunkScan = POOL.submit(() -> SparseFile.dataChunks(path, chunkSize, ACTIVITY_COUNT::incrementAndGet));
+        var dataChunkScan =
+                POOL.submit(() ->
+                        SparseFile.dataChunks(path, chunkSize, ACTIVITY_COUNT::incrementAndGet));
         var dataChunks = await(dataChunkScan, () -> listener.onProgress(0, 0));
         var zeroChunkHash = hashOfZeros(chunkSize, key);
-        for (int index = dataChunks.nextClearBit(0); index * chunkSize < diskSize; index = dataChunks.nextClearBit(index + 1)) {
+        for (int index = dataChunks.nextClearBit(0);
+                index * chunkSize < diskSize;
+                index = dataChunks.nextClearBit(index + 1)) {
             long remaining = diskSize - index * chunkSize;
-            hashes.put(index * HASH_BYTES, remaining < chunkSize ? hashOfZeros(remaining, key) : zeroChunkHash);
+            hashes.put(
+                    index * HASH_BYTES,
+                    remaining < chunkSize ? hashOfZeros(remaining, key) : zeroChunkHash);
         }
         long total = dataChunks.cardinality() * chunkSize;
         long hashedBytes = 0;
         try (var file = FileChannel.open(path, openOptions(path))) {
             var inFlight = new ArrayDeque<Future<byte[]>>();
             var unsubmittedChunks = dataChunks.stream().iterator();
-            for (int index = dataChunks.nextSetBit(0); index >= 0; index = dataChunks.nextSetBit(index + 1)) {
+            for (int index = dataChunks.nextSetBit(0);
+                    index >= 0;
+                    index = dataChunks.nextSetBit(index + 1)) {
                 while (unsubmittedChunks.hasNext()
-                        && inFlight.size() < (ChunkHash.selectsXxh64(key) ? 4 * READER_THREADS : 1)) {
+                        && inFlight.size()
+                                < (ChunkHash.selectsXxh64(key) ? 4 * READER_THREADS : 1)) {
                     long from = unsubmittedChunks.nextInt() * chunkSize;
                     inFlight.add(
                             POOL.submit(() ->
@@ -174,7 +189,9 @@ public final class DiskChecksums implements AutoCloseable {
                 long done = hashedBytes;
                 var nextHash = inFlight.remove();
                 try {
-                    hashes.put(index * HASH_BYTES, await(nextHash, () -> listener.onProgress(done, total)));
+                    hashes.put(
+                            index * HASH_BYTES,
+                            await(nextHash, () -> listener.onProgress(done, total)));
                 } catch (IOException e) {
                     if (!tolerateReadErrors || nextHash.state() != Future.State.FAILED) {
                         throw new IOException(
@@ -207,7 +224,8 @@ public final class DiskChecksums implements AutoCloseable {
     }
 
     private static Set<OpenOption> openOptions(Path path) {
-        return DiskFiles.supportsDirectIo(path) && DiskFiles.supportsDirectIoBlockSize(path, ALIGNMENT)
+        return DiskFiles.supportsDirectIo(path)
+                        && DiskFiles.supportsDirectIoBlockSize(path, ALIGNMENT)
                 ? Set.of(StandardOpenOption.READ, ExtendedOpenOption.DIRECT)
                 : Set.of(StandardOpenOption.READ);
     }
@@ -216,7 +234,8 @@ public final class DiskChecksums implements AutoCloseable {
         // An arena is exempt from the JVM's limit for direct buffers, which concurrent resyncs
         // could exhaust.
         try (var arena = Arena.ofConfined()) {
-            long bytes = Math.min(BUFFER_BYTES, Math.ceilDiv(range.length(), ALIGNMENT) * ALIGNMENT);
+            long bytes =
+                    Math.min(BUFFER_BYTES, Math.ceilDiv(range.length(), ALIGNMENT) * ALIGNMENT);
             return hash(
                     file,
                     range,
@@ -272,7 +291,13 @@ public final class DiskChecksums implements AutoCloseable {
             hashes.get(offset, localHashes);
             var peerHashes = peer.read(offset, localHashes.length);
             for (int position = 0; position < localHashes.length; position += HASH_BYTES) {
-                if (!Arrays.equals(localHashes, position, position + HASH_BYTES, peerHashes, position, position + HASH_BYTES)) {
+                if (!Arrays.equals(
+                        localHashes,
+                        position,
+                        position + HASH_BYTES,
+                        peerHashes,
+                        position,
+                        position + HASH_BYTES)) {
                     differing.set((offset + position) / HASH_BYTES);
                 }
             }

@@ -2,9 +2,9 @@ package dev.belay.qemu.disk;
 
 import dev.belay.backup.BackgroundVerification;
 import dev.belay.backup.BackupVerification;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.replica.HypervisorException;
@@ -55,7 +55,8 @@ final class DiskCopyCreator {
             Files.deleteIfExists(paths.copyFile(vm, staleDisk));
         }
         markers.writeMarker(
-                vm, new Marker(Marker.Kind.UNUSED, epoch, disks.stream().map(DiskSpec::name).toList()));
+                vm,
+                new Marker(Marker.Kind.UNUSED, epoch, disks.stream().map(DiskSpec::name).toList()));
         for (var disk : disks) {
             Files.deleteIfExists(paths.copyFile(vm, disk));
             create(vm, disk);
@@ -72,7 +73,8 @@ final class DiskCopyCreator {
         var disksToCreate =
                 disks.stream()
                         .filter(disk ->
-                                unusedDiskNames.contains(disk.name()) || !Files.exists(paths.copyFile(vm, disk)))
+                                unusedDiskNames.contains(disk.name())
+                                        || !Files.exists(paths.copyFile(vm, disk)))
                         .toList();
         if (disksToCreate.isEmpty()) {
             return;
@@ -105,7 +107,8 @@ final class DiskCopyCreator {
      */
     private void copy(DiskSpec disk, String image, long bytes, Path target) throws IOException {
         try (var verification =
-                new BackgroundVerification(progress -> BackupVerification.verifyImage(Path.of(image), progress))) {
+                new BackgroundVerification(
+                        progress -> BackupVerification.verifyImage(Path.of(image), progress))) {
             qemuImg.copy(disk, image, bytes, target);
             var problem =
                     verification.await(verifiedBytes -> {

@@ -1,11 +1,11 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
@@ -62,7 +62,8 @@ public final class DiskCopyFiles {
         this.markers = new DiskCopyMarkers(paths);
         this.qemuImg = new QemuImg(settings, monitor);
         this.uefi = settings.uefi();
-        this.creator = new DiskCopyCreator(paths, markers, qemuImg, ImportedDisks.of(settings), monitor);
+        this.creator =
+                new DiskCopyCreator(paths, markers, qemuImg, ImportedDisks.of(settings), monitor);
         this.formerVmDisks = new FormerVmDisks(paths, markers, this::mergeAllOverlays);
     }
 
@@ -149,7 +150,11 @@ public final class DiskCopyFiles {
         }
         markers.recordFirstEpoch(vm, epoch);
         markers.clearBase(vm);
-        creator.createAddedDisks(vm, disks.stream().filter(disk -> history.newDiskNames().contains(disk.name())).toList());
+        creator.createAddedDisks(
+                vm,
+                disks.stream()
+                        .filter(disk -> history.newDiskNames().contains(disk.name()))
+                        .toList());
         creator.enlarge(vm, disks);
         preallocate(vm, disks);
         enrollCertificates(spec, history);
@@ -168,7 +173,8 @@ public final class DiskCopyFiles {
                                     && disk.path()
                                             .equals(
                                                     Optional.of(
-                                                            uefi.initialVariables().toString()))))) {
+                                                            uefi.initialVariables()
+                                                                    .toString()))))) {
                 UefiVariables.enrollCertificates(paths.copyFile(spec.name(), disk));
             }
         }
@@ -219,11 +225,13 @@ public final class DiskCopyFiles {
         var vm = spec.name();
         var files =
                 mirroredDisks(spec).stream()
-                        .collect(Collectors.toMap(DiskSpec::name, disk -> paths.copyFile(vm, disk)));
+                        .collect(
+                                Collectors.toMap(DiskSpec::name, disk -> paths.copyFile(vm, disk)));
         var marker = markers.readMarker(vm);
         if (!formerVmDisks.belongsToVm(vm, history)
                 || Files.exists(paths.rollbackFile(vm))
-                || marker.filter(existingMarker -> existingMarker.kind() != Marker.Kind.OVERLAID).isPresent()
+                || marker.filter(existingMarker -> existingMarker.kind() != Marker.Kind.OVERLAID)
+                        .isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
             throw new HypervisorException(
                     "%s does not have a complete, up-to-date copy of every disk of '%s'. Newly added or inherited disks appear there at the next start. See: belay vm disks %2$s"
@@ -251,14 +259,16 @@ public final class DiskCopyFiles {
         for (var disk : marker.disks()) {
             mergeOverlays(vm, disk, marker.epoch());
             remaining.remove(disk);
-            markers.writeMarker(vm, new Marker(marker.kind(), marker.epoch(), List.copyOf(remaining)));
+            markers.writeMarker(
+                    vm, new Marker(marker.kind(), marker.epoch(), List.copyOf(remaining)));
         }
         markers.removeMarker(vm);
         paths.removeOverlays(vm);
     }
 
     private void mergeOverlays(VmName vm, String disk, Epoch epoch) throws IOException {
-        var overlays = List.of(paths.activeOverlay(vm, disk, epoch), paths.hiddenOverlay(vm, disk, epoch));
+        var overlays =
+                List.of(paths.activeOverlay(vm, disk, epoch), paths.hiddenOverlay(vm, disk, epoch));
         if (!Files.exists(paths.copyFile(vm, disk)) && overlays.stream().noneMatch(Files::exists)) {
             // An operator detached this disk from the VM and deleted its files. The callers have
             // already checked that all attached disks exist.
@@ -293,11 +303,13 @@ public final class DiskCopyFiles {
      * Prepares the copies to receive a sync. They are invalid until {@link #markSynced} is called.
      * Throws if they were already synced for this or a later epoch, because they may then hold the
      * VM's latest data.
+     *
      * @param withOverlays whether to create new lockstep overlays
      * @return the base epoch: the copies still hold that epoch's data, so only later changes need
-     * to be copied. Empty if the copies are new or their age is unknown.
+     *     to be copied. Empty if the copies are new or their age is unknown.
      */
-    Optional<Epoch> prepareForSync(VmSpec spec, Epoch epoch, DiskHistory history, boolean withOverlays)
+    Optional<Epoch> prepareForSync(
+            VmSpec spec, Epoch epoch, DiskHistory history, boolean withOverlays)
             throws IOException {
         var vm = spec.name();
         var disks = mirroredDisks(spec);
@@ -330,7 +342,8 @@ public final class DiskCopyFiles {
         mergeDetachedDisks(vm, disks);
         markers.writeMarker(
                 vm,
-                new Marker(Marker.Kind.FILLING, epoch, disks.stream().map(DiskSpec::name).toList()));
+                new Marker(
+                        Marker.Kind.FILLING, epoch, disks.stream().map(DiskSpec::name).toList()));
         markers.clearBase(vm);
         markers.clearUnusedDisks(vm);
         markers.clearRolledBack(vm);
@@ -396,7 +409,8 @@ public final class DiskCopyFiles {
     private void mergeDetachedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var names = disks.stream().map(DiskSpec::name).toList();
         var marker = markers.readMarker(vm);
-        if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID).isPresent()) {
+        if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID)
+                .isPresent()) {
             for (var disk : marker.get().disks()) {
                 if (!names.contains(disk)) {
                     mergeOverlays(vm, disk, marker.get().epoch());
@@ -427,9 +441,11 @@ public final class DiskCopyFiles {
 
     /**
      * Durably records that the latest writes to the given disks are in their overlays.
+     *
      * @return all disks that are now marked, including unmerged disks from an earlier call
      */
-    public List<String> markOverlaid(VmName vm, Epoch epoch, List<String> disks) throws IOException {
+    public List<String> markOverlaid(VmName vm, Epoch epoch, List<String> disks)
+            throws IOException {
         synchronized (lockFor(vm)) {
             var markedDisks = overlaidDisks(vm, epoch);
             var allDisks = new TreeSet<>(markedDisks);
@@ -437,7 +453,8 @@ public final class DiskCopyFiles {
             if (allDisks.size() > markedDisks.size()) {
                 // Writing the marker also makes this deletion durable.
                 Files.deleteIfExists(paths.baseFile(vm));
-                markers.writeMarker(vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(allDisks)));
+                markers.writeMarker(
+                        vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(allDisks)));
             }
             return List.copyOf(allDisks);
         }
@@ -445,7 +462,9 @@ public final class DiskCopyFiles {
 
     private List<String> overlaidDisks(VmName vm, Epoch epoch) throws IOException {
         return markers.readMarker(vm)
-                .filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID && existingMarker.epoch().equals(epoch))
+                .filter(existingMarker ->
+                        existingMarker.kind() == Marker.Kind.OVERLAID
+                                && existingMarker.epoch().equals(epoch))
                 .map(Marker::disks)
                 .orElse(List.of());
     }
@@ -464,7 +483,8 @@ public final class DiskCopyFiles {
             if (remaining.isEmpty()) {
                 markers.removeMarker(vm);
             } else {
-                markers.writeMarker(vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(remaining)));
+                markers.writeMarker(
+                        vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(remaining)));
             }
         }
     }
@@ -557,7 +577,9 @@ public final class DiskCopyFiles {
 
     private void removeStaleOverlays(VmName vm) {
         try {
-            if (markers.readMarker(vm).filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID).isEmpty()) {
+            if (markers.readMarker(vm)
+                    .filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID)
+                    .isEmpty()) {
                 paths.removeOverlays(vm);
             }
         } catch (IOException e) {

@@ -1,8 +1,8 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
@@ -57,7 +57,10 @@ public final class DiskCopyInventory {
                         .filter(disk -> disk.kind() == DiskKind.MIRRORED && disk.path().isEmpty())
                         .map(DiskSpec::name)
                         .toList();
-        for (var directory : Files.exists(paths.directory(vm)) ? List.<Path>of() : paths.setAsideDirectories(vm)) {
+        for (var directory :
+                Files.exists(paths.directory(vm))
+                        ? List.<Path>of()
+                        : paths.setAsideDirectories(vm)) {
             if (paths.isFromPreviousCluster(vm, directory)) {
                 for (var disk : DiskCopyPaths.diskNames(directory)) {
                     if (blankDiskNames.contains(disk)) {
@@ -77,7 +80,9 @@ public final class DiskCopyInventory {
                         disk,
                         copyFile,
                         lastModified(copyFile),
-                        isComplete(DiskCopyMarkers.readMarker(directory), disk) ? "" : " (incomplete)");
+                        isComplete(DiskCopyMarkers.readMarker(directory), disk)
+                                ? ""
+                                : " (incomplete)");
     }
 
     private static Instant lastModified(Path copyFile) throws IOException {
@@ -126,6 +131,7 @@ public final class DiskCopyInventory {
     /**
      * Removes the copy if it still exists. If it was the last copy in its directory, the metadata
      * is removed too.
+     *
      * @throws HypervisorException if the file now belongs to another VM
      */
     public void remove(DiskFile file) throws IOException {

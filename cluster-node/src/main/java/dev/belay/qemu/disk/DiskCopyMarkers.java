@@ -1,8 +1,8 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.WireName;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.StoredJson;
@@ -36,6 +36,7 @@ final class DiskCopyMarkers {
     /**
      * Records that some copies are not ready for use. The marker is written before the copies enter
      * that state, and removed after they have left it.
+     *
      * @param disks the names of the affected disks
      */
     record Marker(Kind kind, Epoch epoch, List<String> disks) {
@@ -71,18 +72,23 @@ final class DiskCopyMarkers {
     }
 
     static boolean isUnused(Optional<Marker> marker) {
-        return marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.UNUSED).isPresent();
+        return marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.UNUSED)
+                .isPresent();
     }
 
     boolean isMarked(VmName vm, Marker.Kind kind, Epoch epoch) throws IOException {
-        return readMarker(vm).filter(existingMarker -> existingMarker.kind() == kind && existingMarker.epoch().equals(epoch)).isPresent();
+        return readMarker(vm)
+                .filter(existingMarker ->
+                        existingMarker.kind() == kind && existingMarker.epoch().equals(epoch))
+                .isPresent();
     }
 
     /** Creates the VM's directory and records its first epoch, unless one is already recorded. */
     void recordFirstEpoch(VmName vm, Epoch epoch) throws IOException {
         Files.createDirectories(paths.directory(vm));
         if (!Files.exists(paths.firstEpochFile(vm))) {
-            DurableFile.write(paths.firstEpochFile(vm), StoredJson.MAPPER.writeValueAsString(epoch));
+            DurableFile.write(
+                    paths.firstEpochFile(vm), StoredJson.MAPPER.writeValueAsString(epoch));
         }
     }
 
@@ -93,13 +99,15 @@ final class DiskCopyMarkers {
     static void resetFirstEpoch(Path directory, Epoch epoch) throws IOException {
         clearEpochs(directory);
         DurableFile.write(
-                directory.resolve(DiskCopyPaths.FIRST_EPOCH_FILE), StoredJson.MAPPER.writeValueAsString(epoch));
+                directory.resolve(DiskCopyPaths.FIRST_EPOCH_FILE),
+                StoredJson.MAPPER.writeValueAsString(epoch));
     }
 
     static void clearEpochs(Path directory) throws IOException {
         for (var file : DiskCopyPaths.metadataFiles(directory)) {
             // Incomplete or outdated copies must stay marked as such.
-            if (!Set.of(DiskCopyPaths.MARKER_FILE, DiskCopyPaths.ROLLBACK_FILE).contains(file.getFileName().toString())) {
+            if (!Set.of(DiskCopyPaths.MARKER_FILE, DiskCopyPaths.ROLLBACK_FILE)
+                    .contains(file.getFileName().toString())) {
                 Files.deleteIfExists(file);
             }
         }
@@ -126,12 +134,15 @@ final class DiskCopyMarkers {
     private record UnusedDisks(List<String> disks) {}
 
     List<String> unusedDisks(VmName vm) throws IOException {
-        return read(paths.unusedDisksFile(vm), UnusedDisks.class).map(UnusedDisks::disks).orElse(List.of());
+        return read(paths.unusedDisksFile(vm), UnusedDisks.class)
+                .map(UnusedDisks::disks)
+                .orElse(List.of());
     }
 
     void writeUnusedDisks(VmName vm, List<String> disks) throws IOException {
         DurableFile.write(
-                paths.unusedDisksFile(vm), StoredJson.MAPPER.writeValueAsString(new UnusedDisks(disks)));
+                paths.unusedDisksFile(vm),
+                StoredJson.MAPPER.writeValueAsString(new UnusedDisks(disks)));
     }
 
     void clearUnusedDisks(VmName vm) throws IOException {
@@ -144,16 +155,20 @@ final class DiskCopyMarkers {
      * The starting point of an incremental resync. The copies hold all writes that were
      * acknowledged before replication to this server stopped. The only exceptions are writes that
      * the primary has tracked and will resend.
+     *
      * @param epoch the epoch of the mirror or secondary that received the writes
      * @param bootId this server's boot ID when the record was written; a reboot may lose unflushed
-     * data
+     *     data
      * @param contentFingerprints the files' fingerprints after a final flush; if they still match,
-     * a reboot lost nothing
+     *     a reboot lost nothing
      * @param identityFingerprints the files' inodes, creation times and sizes when the initial sync
-     * became durable
+     *     became durable
      */
     private record ResyncBase(
-            Epoch epoch, @WireName("boot") String bootId, @WireName("synced") Map<String, String> contentFingerprints, @WireName("files") Map<String, String> identityFingerprints) {
+            Epoch epoch,
+            @WireName("boot") String bootId,
+            @WireName("synced") Map<String, String> contentFingerprints,
+            @WireName("files") Map<String, String> identityFingerprints) {
         /** Accepts null maps, because files from earlier versions lack them. */
         private ResyncBase(
                 Epoch epoch,
@@ -162,8 +177,10 @@ final class DiskCopyMarkers {
                 @Nullable Map<String, String> identityFingerprints) {
             this.epoch = epoch;
             this.bootId = bootId;
-            this.contentFingerprints = contentFingerprints == null ? Map.of() : Map.copyOf(contentFingerprints);
-            this.identityFingerprints = identityFingerprints == null ? Map.of() : Map.copyOf(identityFingerprints);
+            this.contentFingerprints =
+                    contentFingerprints == null ? Map.of() : Map.copyOf(contentFingerprints);
+            this.identityFingerprints =
+                    identityFingerprints == null ? Map.of() : Map.copyOf(identityFingerprints);
         }
     }
 
@@ -172,7 +189,11 @@ final class DiskCopyMarkers {
         DurableFile.write(
                 paths.baseFile(vm),
                 StoredJson.MAPPER.writeValueAsString(
-                        new ResyncBase(epoch, HostBoot.currentId(), Map.of(), fingerprints(vm, IDENTITY_ATTRIBUTES))));
+                        new ResyncBase(
+                                epoch,
+                                HostBoot.currentId(),
+                                Map.of(),
+                                fingerprints(vm, IDENTITY_ATTRIBUTES))));
     }
 
     private void flush(VmName vm) throws IOException {
@@ -204,7 +225,8 @@ final class DiskCopyMarkers {
      * Returns a fingerprint of each copy, by disk name. A changed fingerprint shows that the file
      * was modified or replaced.
      */
-    private Map<String, String> fingerprints(VmName vm, List<String> attributes) throws IOException {
+    private Map<String, String> fingerprints(VmName vm, List<String> attributes)
+            throws IOException {
         var fingerprints = new HashMap<String, String>();
         for (var disk : paths.diskNames(vm)) {
             var values =
@@ -228,8 +250,9 @@ final class DiskCopyMarkers {
     /**
      * Returns the epoch whose data the copies hold, or empty if they may have changed since. Must
      * be called before the {@code FILLING} marker is written.
+     *
      * @param unflushedWritesTracked whether the primary can resend unflushed writes, which this
-     * server may have lost in a power failure
+     *     server may have lost in a power failure
      */
     Optional<Epoch> baseEpoch(VmName vm, boolean unflushedWritesTracked) throws IOException {
         if (readMarker(vm).isPresent()) {
@@ -240,14 +263,18 @@ final class DiskCopyMarkers {
         boolean isValid =
                 base.isPresent()
                         && (base.get().bootId().equals(bootId)
-                                || fingerprintsMatch(base.get().contentFingerprints(), vm, CONTENT_ATTRIBUTES)
+                                || fingerprintsMatch(
+                                        base.get().contentFingerprints(), vm, CONTENT_ATTRIBUTES)
                                 || (unflushedWritesTracked
-                                        && fingerprintsMatch(base.get().identityFingerprints(), vm, IDENTITY_ATTRIBUTES)));
+                                        && fingerprintsMatch(
+                                                base.get().identityFingerprints(),
+                                                vm,
+                                                IDENTITY_ATTRIBUTES)));
         return base.filter(_ -> isValid).map(ResyncBase::epoch);
     }
 
-    private boolean fingerprintsMatch(Map<String, String> recorded, VmName vm, List<String> attributes)
-            throws IOException {
+    private boolean fingerprintsMatch(
+            Map<String, String> recorded, VmName vm, List<String> attributes) throws IOException {
         return !recorded.isEmpty() && recorded.equals(fingerprints(vm, attributes));
     }
 

@@ -1,8 +1,8 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -145,6 +145,7 @@ public final class DiskCopyPaths {
 
     /**
      * Returns the directory into which an earlier VM's disks are set aside.
+     *
      * @param epoch the epoch of the new VM that reuses the name
      */
     Path setAsideDirectory(VmName vm, Epoch epoch) {
@@ -173,14 +174,18 @@ public final class DiskCopyPaths {
     }
 
     /** Finds an existing {@link #stagingDirectory} whose epoch is later than {@code afterEpoch}. */
-    Optional<Path> findStagingDirectory(VmName vm, Epoch afterEpoch, VmName originVm) throws IOException {
+    Optional<Path> findStagingDirectory(VmName vm, Epoch afterEpoch, VmName originVm)
+            throws IOException {
         var pattern =
                 Pattern.compile(
-                        Pattern.quote(vm + SET_ASIDE_INFIX) + "e([0-9]{1,18})" + Pattern.quote(ORIGIN_INFIX + originVm));
+                        Pattern.quote(vm + SET_ASIDE_INFIX)
+                                + "e([0-9]{1,18})"
+                                + Pattern.quote(ORIGIN_INFIX + originVm));
         return setAsideDirectories(vm).stream()
                 .filter(directory -> {
                     var matcher = pattern.matcher(directory.getFileName().toString());
-                    return matcher.matches() && Long.parseLong(matcher.group(1)) > afterEpoch.value();
+                    return matcher.matches()
+                            && Long.parseLong(matcher.group(1)) > afterEpoch.value();
                 })
                 .findFirst();
     }
@@ -212,7 +217,9 @@ public final class DiskCopyPaths {
             return List.of();
         }
         try (var directories = Files.list(root)) {
-            return directories.filter(directory -> directory.getFileName().toString().startsWith(vm + SET_ASIDE_INFIX))
+            return directories
+                    .filter(directory ->
+                            directory.getFileName().toString().startsWith(vm + SET_ASIDE_INFIX))
                     .sorted()
                     .toList();
         }
@@ -247,6 +254,7 @@ public final class DiskCopyPaths {
 
     /**
      * Lists a disk's overlay files.
+     *
      * @param disk the disk's name, or '*' for all disks
      */
     static List<Path> overlays(Path directory, String disk) throws IOException {
@@ -262,7 +270,14 @@ public final class DiskCopyPaths {
      * removal is retried only if the marker still exists.
      */
     static List<Path> metadataFiles(Path directory) {
-        return Stream.of(BASE_FILE, FLUSH_COUNTER_FILE, SYNCED_EPOCH_FILE, UNUSED_DISKS_FILE, ROLLBACK_FILE, FIRST_EPOCH_FILE, MARKER_FILE)
+        return Stream.of(
+                        BASE_FILE,
+                        FLUSH_COUNTER_FILE,
+                        SYNCED_EPOCH_FILE,
+                        UNUSED_DISKS_FILE,
+                        ROLLBACK_FILE,
+                        FIRST_EPOCH_FILE,
+                        MARKER_FILE)
                 .map(directory::resolve)
                 .toList();
     }

@@ -1,9 +1,9 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.backup.BackupDirectory;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.SparseFile;
 import dev.belay.qemu.host.QemuSettings;
@@ -78,14 +78,25 @@ public final class DiskCopySpace {
         if (size <= totalBytes) {
             return new Sufficient();
         }
-        long dataBytes = disk.path().map(image -> qemuImg.allocatedBytes(disk.name(), Path.of(image))).orElse(0L);
+        long dataBytes =
+                disk.path()
+                        .map(image -> qemuImg.allocatedBytes(disk.name(), Path.of(image)))
+                        .orElse(0L);
         return dataBytes > totalBytes
                 ? new Insufficient(
                         "The image for disk '%s' contains %s of data, but the file system at %s has a capacity of only %s. Store the disks on a larger file system."
-                                .formatted(disk.name(), formatSize(dataBytes), directory, formatSize(totalBytes)))
+                                .formatted(
+                                        disk.name(),
+                                        formatSize(dataBytes),
+                                        directory,
+                                        formatSize(totalBytes)))
                 : new Overcommitted(
                         "Disk '%s' can grow to %s, but the file system at %s has a capacity of only %s. The VM is paused if the file system fills up"
-                                .formatted(disk.name(), formatSize(size), directory, formatSize(totalBytes)));
+                                .formatted(
+                                        disk.name(),
+                                        formatSize(size),
+                                        directory,
+                                        formatSize(totalBytes)));
     }
 
     /**
@@ -104,7 +115,10 @@ public final class DiskCopySpace {
         long freeBytes = neededBytes == 0 ? 0 : paths.root().toFile().getUsableSpace();
         return Optional.of(
                         "The backup needs %s in %s, but only %s are free. Free up space; belay vm disks lists orphaned disks."
-                                .formatted(formatSize(neededBytes), paths.root(), formatSize(freeBytes)))
+                                .formatted(
+                                        formatSize(neededBytes),
+                                        paths.root(),
+                                        formatSize(freeBytes)))
                 .filter(_ -> neededBytes > freeBytes);
     }
 
@@ -112,8 +126,11 @@ public final class DiskCopySpace {
      * Preallocates the disk's space if the specification requests preallocation. Returns an error
      * message on failure.
      */
-    static Optional<String> preallocate(QemuImg qemuImg, Path copyFile, DiskSpec disk) throws IOException {
-        var shortage = preallocationProblem(qemuImg, copyFile, copyFile.resolveSibling(""), disk, Files.size(copyFile));
+    static Optional<String> preallocate(QemuImg qemuImg, Path copyFile, DiskSpec disk)
+            throws IOException {
+        var shortage =
+                preallocationProblem(
+                        qemuImg, copyFile, copyFile.resolveSibling(""), disk, Files.size(copyFile));
         if (disk.preallocate()
                 && shortage.isEmpty()
                 && !SparseFile.allocate(copyFile, 0, Files.size(copyFile))) {
@@ -124,17 +141,23 @@ public final class DiskCopySpace {
     }
 
     private static Optional<String> preallocationProblem(
-            QemuImg qemuImg, Path copyFile, Path directory, DiskSpec disk, long size) throws IOException {
+            QemuImg qemuImg, Path copyFile, Path directory, DiskSpec disk, long size)
+            throws IOException {
         if (!disk.preallocate()) {
             return Optional.empty();
         }
-        long neededBytes = size - (Files.exists(copyFile) ? qemuImg.allocatedBytes(disk.name(), copyFile) : 0);
+        long neededBytes =
+                size - (Files.exists(copyFile) ? qemuImg.allocatedBytes(disk.name(), copyFile) : 0);
         long freeBytes = Files.getFileStore(directory).getUsableSpace();
         return neededBytes <= Math.max(0, freeBytes - SPARE_BYTES)
                 ? Optional.empty()
                 : Optional.of(
                         "Preallocating disk '%s' needs %s and 1 GiB to spare in %s, but only %s are free. Free up space or remove preallocate."
-                                .formatted(disk.name(), formatSize(neededBytes), directory, formatSize(freeBytes)));
+                                .formatted(
+                                        disk.name(),
+                                        formatSize(neededBytes),
+                                        directory,
+                                        formatSize(freeBytes)));
     }
 
     /** Sets the file's length, leaving any added range as a hole. */
@@ -156,7 +179,11 @@ public final class DiskCopySpace {
         return maxBytes < size
                 ? Optional.of(
                         "Disk '%s' is %s, but the file system at %s has a maximum file size of %s. Reduce the disk size (sizeMiB is in MiB) or store the disks on another file system, such as XFS."
-                                .formatted(disk.name(), formatSize(size), directory, formatSize(maxBytes)))
+                                .formatted(
+                                        disk.name(),
+                                        formatSize(size),
+                                        directory,
+                                        formatSize(maxBytes)))
                 : Optional.empty();
     }
 

@@ -2,11 +2,11 @@ package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.SparseFile;
 import dev.belay.qemu.host.QemuSettings;
@@ -83,7 +83,8 @@ public final class DiskFiles {
     }
 
     /** Prepares the disks for a VM start, and reports progress to the monitor. */
-    public void prepare(VmSpec spec, Epoch epoch, DiskHistory history, CopyMonitor monitor) throws IOException {
+    public void prepare(VmSpec spec, Epoch epoch, DiskHistory history, CopyMonitor monitor)
+            throws IOException {
         if (!history.hasRun()) {
             spec.disks().stream()
                     .filter(disk -> disk.kind() == DiskKind.EPHEMERAL)
@@ -151,15 +152,19 @@ public final class DiskFiles {
     public Map<Integer, Long> sizesOfDisksOpenedAfterMigration(VmSpec spec) {
         var qemuImg = new QemuImg(settings);
         return openedAfterMigrationIndexes(spec).stream()
-                .collect(Collectors.toMap(index -> index, index -> qemuImg.size(spec.disks().get(index))));
+                .collect(
+                        Collectors.toMap(
+                                index -> index, index -> qemuImg.size(spec.disks().get(index))));
     }
 
     /**
      * Prepares the files into which a migration source copies the VM's disks.
+     *
      * @return the epoch whose data the files still hold, if any; see {@link
-     * DiskCopyFiles#prepareForSync}
+     *     DiskCopyFiles#prepareForSync}
      */
-    public Optional<Epoch> prepareMigrationTarget(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
+    public Optional<Epoch> prepareMigrationTarget(VmSpec spec, Epoch epoch, DiskHistory history)
+            throws IOException {
         var baseEpoch = diskCopies.prepareForSync(spec, epoch, history, false);
         createEphemeralOverlays(spec, epoch);
         return baseEpoch;
@@ -167,8 +172,9 @@ public final class DiskFiles {
 
     /**
      * Prepares the disk copies and overlays of a lockstep secondary.
+     *
      * @return the epoch whose data the copies still hold, if any; see {@link
-     * DiskCopyFiles#prepareForSync}
+     *     DiskCopyFiles#prepareForSync}
      */
     public Optional<Epoch> prepareSecondary(VmSpec spec, Epoch epoch, DiskHistory history)
             throws IOException {
@@ -178,7 +184,8 @@ public final class DiskFiles {
     /**
      * Prepares the disk copies of a mirror, which runs no guest and therefore needs no overlays.
      */
-    public Optional<Epoch> prepareMirror(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
+    public Optional<Epoch> prepareMirror(VmSpec spec, Epoch epoch, DiskHistory history)
+            throws IOException {
         return diskCopies.prepareForSync(spec, epoch, history, false);
     }
 

@@ -85,7 +85,9 @@ public final class DiskSensor implements Sensor {
     }
 
     static Optional<String> spaceProblem(Path disksDir) {
-        return disksDir.toFile().getUsableSpace() < MIN_FREE_BYTES ? Optional.of(FULL_MESSAGE) : Optional.empty();
+        return disksDir.toFile().getUsableSpace() < MIN_FREE_BYTES
+                ? Optional.of(FULL_MESSAGE)
+                : Optional.empty();
     }
 
     /**

@@ -57,6 +57,7 @@ public final class DiskStallDetector {
 
     /**
      * Creates a detector.
+     *
      * @param isDiskInUse whether any VM still depends on this disk
      * @param stallListener called after every poll, with true if the disk is stalled
      */
@@ -92,14 +93,18 @@ public final class DiskStallDetector {
     private void pollWhileInUse() {
         var probe = CompletableFuture.<Void>completedFuture(null);
         int missedPolls = 0;
-        while (Await.sleepMillis(threshold.pollInterval().toMillis()) && isDiskInUse.getAsBoolean()) {
+        while (Await.sleepMillis(threshold.pollInterval().toMillis())
+                && isDiskInUse.getAsBoolean()) {
             if (probe.isDone()) {
                 if (missedPolls >= threshold.missedPolls()) {
                     log.info("Storage at {} has recovered", directory);
                 }
                 missedPolls = 0;
                 // Use a platform thread, because the write may block forever.
-                probe = CompletableFuture.runAsync(this::writeProbeIgnoringErrors, DiskStallDetector::runOnPlatformThread);
+                probe =
+                        CompletableFuture.runAsync(
+                                this::writeProbeIgnoringErrors,
+                                DiskStallDetector::runOnPlatformThread);
             } else if (++missedPolls == threshold.missedPolls()) {
                 log.warn(
                         "Storage at {} has not responded for {} ms",
@@ -128,7 +133,9 @@ public final class DiskStallDetector {
      */
     static boolean canWrite(Path directory, Duration timeout) {
         var check =
-                CompletableFuture.supplyAsync(() -> DiskSensor.writeProblem(directory), DiskStallDetector::runOnPlatformThread);
+                CompletableFuture.supplyAsync(
+                        () -> DiskSensor.writeProblem(directory),
+                        DiskStallDetector::runOnPlatformThread);
         var problem =
                 check.completeOnTimeout(
                                 Optional.of("not responding"),
@@ -147,13 +154,20 @@ public final class DiskStallDetector {
         var file = directory.resolve(PROBE_FILE);
         Files.createDirectories(directory);
         if (!Files.exists(file)) {
-            Files.write(file, new byte[BLOCK_BYTES], StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+            Files.write(
+                    file,
+                    new byte[BLOCK_BYTES],
+                    StandardOpenOption.CREATE,
+                    StandardOpenOption.SYNC);
         }
         overwrite(file);
     }
 
     private static void overwrite(Path file) throws IOException {
-        var block = ByteBuffer.allocateDirect(2 * BLOCK_BYTES).alignedSlice(BLOCK_BYTES).limit(BLOCK_BYTES);
+        var block =
+                ByteBuffer.allocateDirect(2 * BLOCK_BYTES)
+                        .alignedSlice(BLOCK_BYTES)
+                        .limit(BLOCK_BYTES);
         try (var channel = open(file)) {
             channel.write(block, 0);
         }

@@ -44,8 +44,10 @@ final class FormerVmDisks {
 
     /** Ensures that the VM's directory holds only disks that the VM owns or inherits. */
     void claimDirectory(VmName vm, Epoch epoch, DiskHistory history) throws IOException {
-        boolean inherits = !history.inheritedEpochs().isEmpty() || history.inheritance().isPresent();
-        if (Files.exists(paths.directory(vm)) && (!belongsToVm(vm, history) || (inherits && isEmptyLeftover(vm)))) {
+        boolean inherits =
+                !history.inheritedEpochs().isEmpty() || history.inheritance().isPresent();
+        if (Files.exists(paths.directory(vm))
+                && (!belongsToVm(vm, history) || (inherits && isEmptyLeftover(vm)))) {
             setAside(vm, paths.setAsideDirectory(vm, epoch));
         }
         if (!Files.exists(paths.directory(vm)) && !history.inheritedEpochs().isEmpty()) {
@@ -60,7 +62,8 @@ final class FormerVmDisks {
      * Transfers disks to this VM from a former VM that had a different name. The disks pass through
      * a staging directory, so that the transfer can resume after a crash.
      */
-    private void inherit(VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance) throws IOException {
+    private void inherit(VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance)
+            throws IOException {
         var staging = paths.findStagingDirectory(vm, predecessorEpoch, inheritance.vm());
         if (staging.isEmpty()) {
             var source = findDirectory(inheritance);
@@ -104,8 +107,11 @@ final class FormerVmDisks {
 
     private void setAside(VmName vm, Path setAsideDirectory) throws IOException {
         var marker = markers.readMarker(vm);
-        var unusedCopies = DiskCopyMarkers.isUnused(marker) ? marker.get().disks() : List.<String>of();
-        if (isEmptyLeftover(vm) || (DiskCopyMarkers.isUnused(marker) && unusedCopies.containsAll(paths.diskNames(vm)))) {
+        var unusedCopies =
+                DiskCopyMarkers.isUnused(marker) ? marker.get().disks() : List.<String>of();
+        if (isEmptyLeftover(vm)
+                || (DiskCopyMarkers.isUnused(marker)
+                        && unusedCopies.containsAll(paths.diskNames(vm)))) {
             // No guest has written to these copies, so they can be deleted.
             remove(vm, unusedCopies);
             if (!Files.exists(paths.directory(vm))) {
@@ -147,6 +153,7 @@ final class FormerVmDisks {
      * Permanently sets aside a directory that dates from a previous cluster, and erases its
      * recorded epochs. Epoch numbering starts over in a new cluster, so a new VM could otherwise
      * appear to own the directory.
+     *
      * @param directory the VM's current directory, or a directory that was set aside earlier
      */
     void setAsideFromPreviousCluster(VmName vm, Path directory) throws IOException {
@@ -177,10 +184,12 @@ final class FormerVmDisks {
 
     /**
      * Merges any overlays if possible.
+     *
      * @return a log message suffix that describes the state of the disks
      */
     private String tryMergeOverlays(VmName vm, Optional<Marker> marker) throws IOException {
-        if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID).isEmpty()) {
+        if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID)
+                .isEmpty()) {
             paths.removeOverlays(vm);
             return marker.isEmpty() ? "" : "; they are incomplete copies";
         }

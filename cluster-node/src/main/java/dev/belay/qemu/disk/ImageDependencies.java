@@ -17,11 +17,13 @@ import java.util.regex.Pattern;
 /**
  * The files and NBD servers that a disk image depends on, according to its header. The QEMU storage
  * daemon needs access to them.
+ *
  * @param readableFiles the image, its backing files and their external data files
  * @param writableFiles the external data file of a writable image
  * @param servers the NBD servers that provide backing images
  */
-public record ImageDependencies(List<String> readableFiles, List<String> writableFiles, List<URI> servers) {
+public record ImageDependencies(
+        List<String> readableFiles, List<String> writableFiles, List<URI> servers) {
     private static final Pattern NBD_URI = Pattern.compile("nbd://[\\d.]+:\\d+");
     private static final String DATA_FILE_POINTER = "/format-specific/data/data-file";
 
@@ -81,7 +83,8 @@ public record ImageDependencies(List<String> readableFiles, List<String> writabl
         privatePaths.add(DiskFiles.overlayDirectory(settings.disksDir()));
         privatePaths.add(settings.runDir());
         for (var privatePath : privatePaths) {
-            if (Files.exists(privatePath) && file.toRealPath().startsWith(privatePath.toRealPath())) {
+            if (Files.exists(privatePath)
+                    && file.toRealPath().startsWith(privatePath.toRealPath())) {
                 throw new HypervisorException(
                         "Disk '%s' depends on %s, which belongs to the node or to another VM. If that is intended, copy the file elsewhere and use qemu-img rebase -u."
                                 .formatted(disk.name(), file),

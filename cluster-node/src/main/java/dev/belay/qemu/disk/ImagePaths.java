@@ -1,7 +1,7 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
@@ -15,6 +15,7 @@ import java.util.Optional;
  * Maps cluster images (disk images and ISOs that are replicated to every server) to local files. VM
  * specifications refer to these images without a path, because each server has its own image
  * directory.
+ *
  * @param uefi provides the initial UEFI variable store (the "flash" disk) for Secure Boot
  */
 public record ImagePaths(Path root, UefiFiles uefi) {
@@ -62,7 +63,9 @@ public record ImagePaths(Path root, UefiFiles uefi) {
         return root.equals(path.getParent()) && !Files.exists(path)
                 ? Optional.of(
                         "Image '%s' has not been fully transferred to this server. Check progress with: belay image list."
-                                .formatted(ClusterImage.displayName(String.valueOf(path.getFileName()))))
+                                .formatted(
+                                        ClusterImage.displayName(
+                                                String.valueOf(path.getFileName()))))
                 : Optional.empty();
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -46,7 +46,8 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     private final DataInputStream in;
     private final DataOutputStream out;
 
-    private NbdClient(Closeable socket, InputStream input, OutputStream output, String description) {
+    private NbdClient(
+            Closeable socket, InputStream input, OutputStream output, String description) {
         this.socket = socket;
         this.description = description;
         this.in = new DataInputStream(new BufferedInputStream(input));
@@ -60,7 +61,8 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
             socket.connect(new InetSocketAddress(host, port), TIMEOUT_MILLIS);
             socket.setSoTimeout(TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
-            return new NbdClient(socket, socket.getInputStream(), socket.getOutputStream(), description)
+            return new NbdClient(
+                            socket, socket.getInputStream(), socket.getOutputStream(), description)
                     .negotiate(export);
         } catch (IOException e) {
             throw closeAndWrap(socket, description, e);
@@ -89,7 +91,8 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
         }
     }
 
-    private static IOException closeAndWrap(Closeable socket, String description, IOException cause) {
+    private static IOException closeAndWrap(
+            Closeable socket, String description, IOException cause) {
         closeQuietly(socket);
         return cause instanceof UnknownExport
                 ? cause

@@ -97,7 +97,8 @@ public final class QemuImg {
                 QemuImgCommand.of(settings, command)
                         .with("-U", "--output=json", "-f", disk.format(), image)
                         .toTool();
-        var output = run("be read from " + image, disk.name(), tool.withStallTimeout(stallTimeout), 0);
+        var output =
+                run("be read from " + image, disk.name(), tool.withStallTimeout(stallTimeout), 0);
         try {
             return StoredJson.MAPPER.readTree(output);
         } catch (JsonProcessingException e) {
@@ -107,6 +108,7 @@ public final class QemuImg {
 
     /**
      * Copies an image into a new raw file. The file is deleted if the copy fails.
+     *
      * @param neededBytes the image's {@link #dataBytes}
      */
     void copy(DiskSpec disk, String image, long neededBytes, Path target) throws IOException {
@@ -117,13 +119,20 @@ public final class QemuImg {
             throw new HypervisorException(
                     "Disk '%s' needs %d MiB for a copy of %s, but %s has only %d MiB free. Nothing was copied. Free up space."
                             .formatted(
-                                    disk.name(), neededBytes / MIB, image, target.getParent(), freeBytes / MIB),
+                                    disk.name(),
+                                    neededBytes / MIB,
+                                    image,
+                                    target.getParent(),
+                                    freeBytes / MIB),
                     true);
         }
         try {
             var convert =
                     QemuImgCommand.convert(settings)
-                            .with("-W", "-S", Long.toString(minHoleBytes(neededBytes, size(disk), freeBytes)))
+                            .with(
+                                    "-W",
+                                    "-S",
+                                    Long.toString(minHoleBytes(neededBytes, size(disk), freeBytes)))
                             .with("-f", disk.format(), "-O", "raw")
                             .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
                             .with(image, target.toString());
@@ -146,6 +155,7 @@ public final class QemuImg {
     /**
      * Creates an empty overlay. It refers to its backing file by a relative name, so their
      * directory can be moved.
+     *
      * @param backingFile a file in the same directory
      */
     void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String format) {
@@ -168,7 +178,8 @@ public final class QemuImg {
                         overlay.toString(),
                         "info");
         var backing = header.path("backing-filename").asText();
-        if (!(backing.equals(backingFile.getFileName().toString()) || backing.equals(backingFile.toString()))
+        if (!(backing.equals(backingFile.getFileName().toString())
+                        || backing.equals(backingFile.toString()))
                 || !header.path("backing-filename-format").asText().equals(format)
                 || header.at("/format-specific/data").has("data-file")) {
             throw new HypervisorException(
@@ -181,7 +192,8 @@ public final class QemuImg {
     /** Merges an overlay into its backing file. */
     void commit(String disk, Path overlay) {
         var commit =
-                QemuImgCommand.of(settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
+                QemuImgCommand.of(
+                        settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
         run("be merged with overlay " + overlay, disk, commit.toTool(), overlay.toFile().length());
     }
 
@@ -193,7 +205,8 @@ public final class QemuImg {
                     tool.run(status -> {
                         monitor.checkCanceled();
                         if (totalBytes > 0) {
-                            monitor.onProgress(new ByteCount(status.processedBytes(totalBytes), totalBytes));
+                            monitor.onProgress(
+                                    new ByteCount(status.processedBytes(totalBytes), totalBytes));
                         }
                     });
         } catch (IOException e) {

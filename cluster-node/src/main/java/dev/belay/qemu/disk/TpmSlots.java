@@ -40,8 +40,10 @@ public final class TpmSlots {
         var record = encodeSlot(state);
         // If only one slot is intact, overwrite that slot last.
         boolean onlyFirstIsIntact =
-                parse(disk.read(SLOT_BYTES, SLOT_BYTES)).isEmpty() && parse(disk.read(0, SLOT_BYTES)).isPresent();
-        for (int offset : onlyFirstIsIntact ? new int[] {SLOT_BYTES, 0} : new int[] {0, SLOT_BYTES}) {
+                parse(disk.read(SLOT_BYTES, SLOT_BYTES)).isEmpty()
+                        && parse(disk.read(0, SLOT_BYTES)).isPresent();
+        for (int offset :
+                onlyFirstIsIntact ? new int[] {SLOT_BYTES, 0} : new int[] {0, SLOT_BYTES}) {
             disk.write(offset, record);
             disk.flush();
         }
@@ -49,6 +51,7 @@ public final class TpmSlots {
 
     /**
      * Returns the saved state, or empty if no save was ever completed.
+     *
      * @param content the first bytes of the disk, which contain the slots
      * @throws IOException if a state was saved, but no slot is intact
      */
@@ -64,7 +67,10 @@ public final class TpmSlots {
 
     /** Returns the first bytes of a new disk, with the given state in both slots. */
     public static byte[] encodeDiskContent(byte[] state) {
-        return ByteBuffer.allocate(2 * SLOT_BYTES).put(encodeSlot(state)).put(encodeSlot(state)).array();
+        return ByteBuffer.allocate(2 * SLOT_BYTES)
+                .put(encodeSlot(state))
+                .put(encodeSlot(state))
+                .array();
     }
 
     private static byte[] encodeSlot(byte[] state) {

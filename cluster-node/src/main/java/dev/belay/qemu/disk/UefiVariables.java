@@ -76,6 +76,7 @@ final class UefiVariables {
     /**
      * Returns the store with the missing certificates added. A store that changes is also compacted
      * by dropping its deleted variables.
+     *
      * @throws IllegalArgumentException if the store is malformed or full
      */
     static byte[] addCertificates(byte[] flashImage) throws IOException {
@@ -83,7 +84,8 @@ final class UefiVariables {
         require(flashImage.length > VARIABLE_HEADER_BYTES, "not a UEFI variable store");
         int storeOffset = Short.toUnsignedInt(in.getShort(VOLUME_HEADER_LENGTH_OFFSET));
         require(
-                storeOffset + STORE_HEADER_BYTES <= flashImage.length && matchesAt(flashImage, storeOffset, STORE_GUID),
+                storeOffset + STORE_HEADER_BYTES <= flashImage.length
+                        && matchesAt(flashImage, storeOffset, STORE_GUID),
                 "not a UEFI variable store");
         int start = align(storeOffset + STORE_HEADER_BYTES);
         long end = storeOffset + Integer.toUnsignedLong(in.getInt(storeOffset + GUID_BYTES));
@@ -165,7 +167,8 @@ final class UefiVariables {
 
     private static List<byte[]> certificates(String variableName) throws IOException {
         try (var in =
-                UefiVariables.class.getResourceAsStream("microsoft-2023-" + variableName + ".pem")) {
+                UefiVariables.class.getResourceAsStream(
+                        "microsoft-2023-" + variableName + ".pem")) {
             var encoded = new ArrayList<byte[]>();
             for (var certificate :
                     CertificateFactory.getInstance("X.509").generateCertificates(in)) {
@@ -179,7 +182,8 @@ final class UefiVariables {
 
     private static boolean matchesAt(byte[] bytes, int offset, byte[] expected) {
         return offset + expected.length <= bytes.length
-                && Arrays.equals(bytes, offset, offset + expected.length, expected, 0, expected.length);
+                && Arrays.equals(
+                        bytes, offset, offset + expected.length, expected, 0, expected.length);
     }
 
     private static int align(int offset) {

@@ -41,7 +41,9 @@ public final class BufferedConsoleChannel implements GuestChannel {
         if (buffer.size() > MAX_BUFFERED_BYTES) {
             var contents = buffer.toByteArray();
             buffer.reset();
-            buffer.writeBytes(Arrays.copyOfRange(contents, contents.length - MAX_BUFFERED_BYTES / 2, contents.length));
+            buffer.writeBytes(
+                    Arrays.copyOfRange(
+                            contents, contents.length - MAX_BUFFERED_BYTES / 2, contents.length));
         }
         notifyAll();
     }

@@ -66,6 +66,7 @@ public final class DiskErrorRetrier {
             periodStartNanos = now;
             retriesInPeriod = 0;
         }
-        return now - lastReadErrorNanos < READ_ERROR_WINDOW.toNanos() && retriesInPeriod++ < MAX_RETRIES_PER_PERIOD;
+        return now - lastReadErrorNanos < READ_ERROR_WINDOW.toNanos()
+                && retriesInPeriod++ < MAX_RETRIES_PER_PERIOD;
     }
 }

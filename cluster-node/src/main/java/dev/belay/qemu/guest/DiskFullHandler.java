@@ -40,9 +40,10 @@ public final class DiskFullHandler {
 
     /**
      * Creates the handler.
+     *
      * @param diskFile returns a disk's file by index, or empty if the file is on another server
      * @param isRunning whether the VM is still running on this server; the wait ends when this is
-     * false
+     *     false
      * @param isPaused whether the guest is still paused on a disk error; checked after each retry
      * @param resumeGuest resumes the guest, if that is currently allowed
      * @param waitListener receives the reason repeatedly while the guest waits
@@ -68,7 +69,9 @@ public final class DiskFullHandler {
     public synchronized void onDiskFull(int diskIndex, String diskName) {
         if (waitReason.isEmpty()) {
             waitReason = Optional.of("its disk '%s' is out of space".formatted(diskName));
-            Thread.ofVirtual().name("room-" + diskName).start(() -> awaitFreeSpace(diskIndex, diskName));
+            Thread.ofVirtual()
+                    .name("room-" + diskName)
+                    .start(() -> awaitFreeSpace(diskIndex, diskName));
         }
     }
 
@@ -78,12 +81,16 @@ public final class DiskFullHandler {
                 "its disk '%s' is out of space: %s is full"
                         .formatted(
                                 diskName,
-                                directory.map(Path::toString)
+                                directory
+                                        .map(Path::toString)
                                         .orElse("the disk directory on the other server"));
         waitReason = Optional.of(reason);
         log.warn("Guest is paused: {}", reason);
-        for (var poll = 1; isRunning.getAsBoolean() && Await.sleepMillis(POLL_INTERVAL.toMillis()); poll++) {
-            if ((poll % POLLS_PER_FORCED_RETRY == 0 || directory.filter(DiskFullHandler::hasFreeSpace).isPresent())
+        for (var poll = 1;
+                isRunning.getAsBoolean() && Await.sleepMillis(POLL_INTERVAL.toMillis());
+                poll++) {
+            if ((poll % POLLS_PER_FORCED_RETRY == 0
+                            || directory.filter(DiskFullHandler::hasFreeSpace).isPresent())
                     && tryResume()) {
                 break;
             }

@@ -58,7 +58,8 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /** Opens a session with a separate timeout for the agent's first reply. */
-    public static GuestAgent connect(Path socket, Duration handshakeTimeout, Duration sessionTimeout) throws IOException {
+    public static GuestAgent connect(
+            Path socket, Duration handshakeTimeout, Duration sessionTimeout) throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         var agent = new GuestAgent(channel, handshakeTimeout, sessionTimeout);
         CompletableFuture.delayedExecutor(sessionTimeout.toMillis(), TimeUnit.MILLISECONDS)
@@ -180,7 +181,10 @@ public final class GuestAgent implements AutoCloseable {
             }
         } catch (AsynchronousCloseException e) {
             throw new IOException(
-                    "no response within " + (handshakeDone ? sessionTimeout : handshakeTimeout).toSeconds() + " s", e);
+                    "no response within "
+                            + (handshakeDone ? sessionTimeout : handshakeTimeout).toSeconds()
+                            + " s",
+                    e);
         }
         throw new IOException("connection closed");
     }

@@ -86,7 +86,8 @@ public final class GuestCrashDetector {
     private synchronized Optional<String> detectRebootLoop() {
         // Keep reporting a loop until a whole window passes without a reset. Otherwise a slow loop
         // would be reported and cleared over and over.
-        var windowStart = rebootLoopMessage.isPresent() ? resetTimes.peekLast() : resetTimes.peekFirst();
+        var windowStart =
+                rebootLoopMessage.isPresent() ? resetTimes.peekLast() : resetTimes.peekFirst();
         boolean isLooping =
                 resetTimes.size() == MIN_RESETS_IN_LOOP
                         && windowStart != null
@@ -99,7 +100,8 @@ public final class GuestCrashDetector {
                                         "the guest is in a reboot loop"
                                                 + (lastLineBeforeReset.isEmpty()
                                                         ? ""
-                                                        : "; last console output: " + lastLineBeforeReset)));
+                                                        : "; last console output: "
+                                                                + lastLineBeforeReset)));
         return rebootLoopMessage;
     }
 

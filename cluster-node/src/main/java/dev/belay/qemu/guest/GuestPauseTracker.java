@@ -24,7 +24,9 @@ public final class GuestPauseTracker {
 
     synchronized void awaitResume() throws InterruptedException {
         long deadline = System.nanoTime() + MAX_WAIT.toNanos();
-        for (long remaining = MAX_WAIT.toNanos(); paused && remaining > 0; remaining = deadline - System.nanoTime()) {
+        for (long remaining = MAX_WAIT.toNanos();
+                paused && remaining > 0;
+                remaining = deadline - System.nanoTime()) {
             TimeUnit.NANOSECONDS.timedWait(this, remaining);
         }
     }

@@ -1,9 +1,9 @@
 package dev.belay.qemu.guest;
 
-import dev.belay.qemu.runtime.AccessGrant;
-import dev.belay.qemu.runtime.AccessGrants;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.AccessGrants;
 import dev.belay.replica.GuestChannel;
 import java.io.IOException;
 import java.io.InputStream;
@@ -21,9 +21,11 @@ public record GuestScreenshot(InputStream image) implements GuestChannel {
 
     /**
      * Takes a screenshot.
+     *
      * @param file a temporary file for QEMU's output, which is deleted before this method returns
      */
-    public static GuestScreenshot take(QmpClient qemu, AccessGrants grants, Path file) throws IOException {
+    public static GuestScreenshot take(QmpClient qemu, AccessGrants grants, Path file)
+            throws IOException {
         var grantGroup = file.getFileName().toString();
         try {
             grants.set(grantGroup, List.of(AccessGrant.write(file)));

@@ -13,10 +13,12 @@ import java.nio.file.Path;
 import java.util.Arrays;
 
 /** A channel to a guest's screen or console through one of QEMU's Unix sockets. */
-public record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker) implements GuestChannel {
+public record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker)
+        implements GuestChannel {
     private static final int MAX_READ_BYTES = 32 * 1024;
 
-    public static GuestSocket connect(Path socket, GuestPauseTracker pauseTracker) throws IOException {
+    public static GuestSocket connect(Path socket, GuestPauseTracker pauseTracker)
+            throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         try {
             channel.connect(UnixDomainSocketAddress.of(socket));

@@ -39,11 +39,14 @@ public final class GuestStopMonitor {
 
     /**
      * Creates the monitor.
+     *
      * @param ioErrorHandler called if a disk error has paused the guest; returns false to have the
-     * status checked again later
+     *     status checked again later
      */
     public GuestStopMonitor(
-            Supplier<@Nullable QmpClient> qmp, Runnable onInternalError, BooleanSupplier ioErrorHandler) {
+            Supplier<@Nullable QmpClient> qmp,
+            Runnable onInternalError,
+            BooleanSupplier ioErrorHandler) {
         this.qmp = qmp;
         this.onInternalError = onInternalError;
         this.ioErrorHandler = ioErrorHandler;

@@ -54,7 +54,9 @@ public final class GuestSuspendHandler {
         }
         var _ =
                 client.execute("system_wakeup", COMMAND_TIMEOUT)
-                        .handleAsync((_, _) -> client.execute("query-status", COMMAND_TIMEOUT), DELAYED_EXECUTOR)
+                        .handleAsync(
+                                (_, _) -> client.execute("query-status", COMMAND_TIMEOUT),
+                                DELAYED_EXECUTOR)
                         .thenCompose(status -> status)
                         .whenComplete((status, _) -> {
                             var state = status == null ? "" : status.path("status").asText();

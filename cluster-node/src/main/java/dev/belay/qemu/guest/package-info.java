@@ -1,4 +1,6 @@
-/** Access to a running guest through its agent, console and screen, and detection of its failures. */
+/**
+ * Access to a running guest through its agent, console and screen, and detection of its failures.
+ */
 @NullMarked
 package dev.belay.qemu.guest;
 

@@ -14,6 +14,7 @@ public final class Autogroup {
      * per second and rejects the others with EAGAIN. This method uses a stream, which reports
      * EAGAIN as an {@link IOException}; {@code Files.writeString} would treat it as an internal
      * error.
+     *
      * @param file {@code /proc/PID/autogroup}
      */
     public static void setNice(Path file, int nice) throws IOException {

@@ -5,6 +5,7 @@ import java.util.List;
 
 /**
  * Controls how QEMU and the storage daemon are isolated from the rest of the server.
+ *
  * @param enabled if false, both run as root and without a sandbox
  * @param privatePaths the node's own files and directories, which no disk image may refer to
  */

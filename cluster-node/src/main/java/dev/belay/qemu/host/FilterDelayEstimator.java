@@ -21,6 +21,7 @@ public final class FilterDelayEstimator {
      * the minimum is returned instead, so that a single slow update cannot prevent all further
      * updates. This is safe because the caller checks afterward whether the allowance was
      * sufficient.
+     *
      * @param remainingLease the longest time for which any filter entry may still pass traffic
      */
     public long allowance(long remainingLease) {

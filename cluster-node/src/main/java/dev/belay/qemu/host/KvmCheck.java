@@ -1,8 +1,8 @@
 package dev.belay.qemu.host;
 
+import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
-import dev.belay.os.Await;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -66,7 +66,10 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         // timeout(1) terminates a stuck guest even if this process is killed.
         var command =
                 new ArrayList<>(
-                        List.of("timeout", Long.toString(BOOT_TIMEOUT.toSeconds()), qemu.toString()));
+                        List.of(
+                                "timeout",
+                                Long.toString(BOOT_TIMEOUT.toSeconds()),
+                                qemu.toString()));
         command.addAll(
                 List.of(
                         "-accel kvm -m 128 -nodefaults -no-user-config -display none -no-reboot -serial stdio"
@@ -123,7 +126,8 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
             } else if (kvmError.find()) {
                 return Optional.of(kvmError.group());
             } else if (startNanos.isOlderThan(BOOT_TIMEOUT)) {
-                return Optional.of("it did not boot within %d s".formatted(BOOT_TIMEOUT.toSeconds()));
+                return Optional.of(
+                        "it did not boot within %d s".formatted(BOOT_TIMEOUT.toSeconds()));
             } else if (hasExited) {
                 return Optional.of(
                         "QEMU exited: "
@@ -131,10 +135,12 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
                                         .strip()
                                         .lines()
                                         .reduce("no output", (_, last) -> last));
-            } else if (cpuTime.minus(cpuTimeAtLastOutput).compareTo(MAX_CPU_TIME_WITHOUT_OUTPUT) > 0) {
+            } else if (cpuTime.minus(cpuTimeAtLastOutput).compareTo(MAX_CPU_TIME_WITHOUT_OUTPUT)
+                    > 0) {
                 return Optional.of(
                         NO_PROGRESS
-                                + " in %d s of CPU time".formatted(MAX_CPU_TIME_WITHOUT_OUTPUT.toSeconds()));
+                                + " in %d s of CPU time"
+                                        .formatted(MAX_CPU_TIME_WITHOUT_OUTPUT.toSeconds()));
             }
         }
         throw new InterruptedIOException("interrupted");

@@ -35,7 +35,9 @@ final class MissingFieldDefaults extends BeanDeserializerModifier {
     public JsonDeserializer<?> modifyDeserializer(
             DeserializationConfig config, BeanDescription bean, JsonDeserializer<?> deserializer) {
         var typeDefaults = defaults.get(bean.getBeanClass());
-        return typeDefaults == null ? deserializer : new DefaultingDeserializer(deserializer, typeDefaults);
+        return typeDefaults == null
+                ? deserializer
+                : new DefaultingDeserializer(deserializer, typeDefaults);
     }
 
     private static final class DefaultingDeserializer extends DelegatingDeserializer {

@@ -12,6 +12,7 @@ import java.util.stream.Collectors;
 
 /**
  * Detects file systems that should be mounted on this machine but are not.
+ *
  * @param expected the mount points listed in /etc/fstab
  * @param mounted the mount points currently in use
  */
@@ -41,7 +42,8 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
     /** Parses the expected and the current mounts, both in the format of fstab(5). */
     public static Mounts of(List<String> fstabLines, List<String> mountLines) {
         return new Mounts(
-                fstabLines.stream().flatMap(line -> parseMountPoint(line).stream()).toList(), parseMountPoints(mountLines));
+                fstabLines.stream().flatMap(line -> parseMountPoint(line).stream()).toList(),
+                parseMountPoints(mountLines));
     }
 
     private static Set<Path> parseMountPoints(List<String> lines) {
@@ -53,7 +55,8 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
     private static Optional<Path> parseMountPoint(String line) {
         var columns = line.strip().split("\\s+");
         boolean isNoAuto =
-                columns.length > OPTIONS_COLUMN && List.of(columns[OPTIONS_COLUMN].split(",")).contains("noauto");
+                columns.length > OPTIONS_COLUMN
+                        && List.of(columns[OPTIONS_COLUMN].split(",")).contains("noauto");
         return columns.length > 1
                         && !columns[0].startsWith("#")
                         && columns[1].startsWith("/")

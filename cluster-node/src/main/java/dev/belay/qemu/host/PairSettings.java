@@ -11,24 +11,25 @@ import java.util.Optional;
  * Settings for VMs that use a pair of servers, for mirrored disks or for lockstep (QEMU COLO). A
  * sync first copies the VM from the primary server to its peer. In lockstep, checkpoints then copy
  * the guest's state repeatedly.
+ *
  * @param checkpointDelay the initial interval between periodic checkpoints, capped by the VM's
- * latency budget. Short intervals cost performance, because each checkpoint pauses the guest for
- * tens of milliseconds. Long intervals prolong stalls, because an unresponsive peer can block the
- * guest until the next checkpoint.
+ *     latency budget. Short intervals cost performance, because each checkpoint pauses the guest
+ *     for tens of milliseconds. Long intervals prolong stalls, because an unresponsive peer can
+ *     block the guest until the next checkpoint.
  * @param delayBounds the range within which the checkpoint interval is adjusted
  * @param latencyBudget how long guest output may wait for the next checkpoint, unless the VM sets
- * its own budget
+ *     its own budget
  * @param pollInterval how often each pair member checks its connections to its peer
  * @param hangTimeout how long QEMU may take to reply to an out-of-band command. The value is
- * generous so that a busy server is not mistaken for a failed server.
+ *     generous so that a busy server is not mistaken for a failed server.
  * @param joinTimeout how long the guest may stay paused at the end of a sync before the sync is
- * aborted
+ *     aborted
  * @param stallTimeout how long a sync may make no progress before it is aborted
  * @param mirrorTimeout how long the peer's storage daemon may take to respond if only the disks are
- * mirrored. The guest's writes block in the meantime.
+ *     mirrored. The guest's writes block in the meantime.
  * @param peerFlushInterval how often a primary flushes its peer's disks while the guest is writing
  * @param selfTestResultsDir the directory that records which QEMU builds passed the lockstep
- * self-test, or empty to trust every build
+ *     self-test, or empty to trust every build
  */
 @RecordBuilder
 public record PairSettings(

@@ -18,7 +18,8 @@ public record QemuBuild(Path program, long size, long modifiedMillis) {
             var realPath = program.toRealPath();
             var attributes = Files.readAttributes(realPath, BasicFileAttributes.class);
             return Optional.of(
-                    new QemuBuild(realPath, attributes.size(), attributes.lastModifiedTime().toMillis()));
+                    new QemuBuild(
+                            realPath, attributes.size(), attributes.lastModifiedTime().toMillis()));
         } catch (IOException e) {
             return Optional.empty();
         }

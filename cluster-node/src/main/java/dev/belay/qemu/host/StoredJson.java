@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import dev.belay.input.Mappers;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -25,14 +25,17 @@ public final class StoredJson {
                         VmSpec.of(new VmName("unnamed"), 0),
                         new DiskSpec("", DiskKind.SHARED, Optional.empty(), "", 0),
                         new NicSpec("", "", Optional.empty()));
-        return createBaseMapper().registerModule(
+        return createBaseMapper()
+                .registerModule(
                         new SimpleModule()
-                                .setDeserializerModifier(new MissingFieldDefaults(createBaseMapper(), defaults)));
+                                .setDeserializerModifier(
+                                        new MissingFieldDefaults(createBaseMapper(), defaults)));
     }
 
     private static ObjectMapper createBaseMapper() {
         return Mappers.componentsOnly()
                 .configure(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, false)
-                .enable(SerializationFeature.INDENT_OUTPUT).build();
+                .enable(SerializationFeature.INDENT_OUTPUT)
+                .build();
     }
 }

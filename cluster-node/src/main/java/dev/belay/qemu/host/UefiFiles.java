@@ -8,6 +8,7 @@ import java.util.Optional;
 /**
  * Locates the UEFI firmware files of Debian's {@code ovmf} package. Files bundled with QEMU take
  * precedence over those installed on this server.
+ *
  * @param qemu {@code qemu-system-x86_64}
  */
 public record UefiFiles(Path qemu) {

@@ -51,7 +51,8 @@ public final class XenHost {
      */
     public static GuestState state(int domainId) {
         var output =
-                Tool.run(COMMAND_TIMEOUT, List.of("xl", "list", "-v", Integer.toString(domainId))).output();
+                Tool.run(COMMAND_TIMEOUT, List.of("xl", "list", "-v", Integer.toString(domainId)))
+                        .output();
         var reason = SHUTDOWN_REASON.matcher(output);
         if (!reason.find()) {
             return output.contains("does not exist") ? GuestState.DESTROYED : GuestState.RUNNING;

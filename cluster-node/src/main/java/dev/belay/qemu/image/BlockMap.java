@@ -13,6 +13,7 @@ public final class BlockMap {
 
     /**
      * A byte range of the disk that contains data.
+     *
      * @param depth which image in the backing chain holds the data; 0 is the top image
      * @param fileEnd the data's end offset in the image file, or 0 if QEMU does not report it
      */

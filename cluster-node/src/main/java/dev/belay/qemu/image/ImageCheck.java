@@ -2,8 +2,8 @@ package dev.belay.qemu.image;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.ImageNames;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -51,16 +51,20 @@ public final class ImageCheck {
                 case ImageContent.Qcow2 _ when formatFromName.equals(Optional.of("qcow2")) ->
                         new Format("qcow2");
                 case ImageContent.Qcow2 _
-                        when disk.writesToPath() || formatFromName.isPresent() || mayDependOnOtherFiles(path) ->
+                        when disk.writesToPath()
+                                || formatFromName.isPresent()
+                                || mayDependOnOtherFiles(path) ->
                         new Unusable(
                                 "%s looks like a qcow2 image. If it is, set format: qcow2. If it is a raw disk to which a guest wrote a qcow2 header, set format: raw."
                                         .formatted(describe(disk, path)));
                 case ImageContent.Qcow2 _ -> new Format("qcow2");
                 case ImageContent.DifferencingVhd _ ->
-                        new Unusable(describe(disk, path) + " " + ImageContent.DifferencingVhd.PROBLEM);
+                        new Unusable(
+                                describe(disk, path) + " " + ImageContent.DifferencingVhd.PROBLEM);
                 // Skip block devices: the remedy is meant for downloaded files, and a device may
                 // legitimately hold any data.
-                case ImageContent.Unsupported(var description, var remedy) when !path.startsWith("/dev/") ->
+                case ImageContent.Unsupported(var description, var remedy)
+                        when !path.startsWith("/dev/") ->
                         new Unusable(
                                 "%s is %s. On this server, run: %s. Then specify the new file. To present the file to the guest unchanged, set format: raw."
                                         .formatted(describe(disk, path), description, remedy));
@@ -72,7 +76,8 @@ public final class ImageCheck {
                                 : new Format("raw");
             };
         } catch (IOException e) {
-            return new Unusable("%s cannot be read: %s".formatted(describe(disk, path), e.getMessage()));
+            return new Unusable(
+                    "%s cannot be read: %s".formatted(describe(disk, path), e.getMessage()));
         }
     }
 
@@ -101,7 +106,10 @@ public final class ImageCheck {
         if (disk.sizeMiB() > 0 && disk.sizeMiB() * ImageTruncationCheck.MIB < size) {
             problems.add(
                     "%s is %d MiB, but sizeMiB is %d. A disk cannot be smaller than its image. Increase sizeMiB or omit it."
-                            .formatted(description, Math.ceilDiv(size, ImageTruncationCheck.MIB), disk.sizeMiB()));
+                            .formatted(
+                                    description,
+                                    Math.ceilDiv(size, ImageTruncationCheck.MIB),
+                                    disk.sizeMiB()));
         }
         findMissingBackingFile(info.json())
                 .ifPresent(missingFile ->
@@ -119,12 +127,16 @@ public final class ImageCheck {
         var file = path;
         var format = disk.format();
         for (int depth = 0; depth < MAX_BACKING_FILES && file.startsWith("/"); depth++) {
-            var info = disk.kind().isCreatedByBelay() ? queryInfo(file, format, false) : queryInfo(file, format);
+            var info =
+                    disk.kind().isCreatedByBelay()
+                            ? queryInfo(file, format, false)
+                            : queryInfo(file, format);
             var reason =
                     QemuImgCommand.isLockFailure(info.result())
                             ? Optional.of(
                                     "is in use: another program has it open for writing. Stop that program or use a copy of the file.")
-                            : truncationCheck.findProblem(Path.of(file), info.json().path("format").asText(format));
+                            : truncationCheck.findProblem(
+                                    Path.of(file), info.json().path("format").asText(format));
             if (reason.isPresent()) {
                 var backingClause =
                         file.equals(path)
@@ -144,7 +156,8 @@ public final class ImageCheck {
     /** Returns why a readable file cannot be used in a CD drive, if there is a known reason. */
     public Optional<String> isoProblem(String drive, String path) {
         return isoContentProblem(Path.of(path))
-                .map(reason -> "The ISO for drive '%s' (%s) %s".formatted(drive, quote(path), reason));
+                .map(reason ->
+                        "The ISO for drive '%s' (%s) %s".formatted(drive, quote(path), reason));
     }
 
     private Optional<String> isoContentProblem(Path file) {
@@ -159,7 +172,8 @@ public final class ImageCheck {
                 case ImageContent.Qcow2 _ ->
                         Optional.of("is a qcow2 image. Attach it as a disk instead.");
                 case ImageContent.Unsupported(var description, var remedy) ->
-                        Optional.of("is %s. On this server, run: %s".formatted(description, remedy));
+                        Optional.of(
+                                "is %s. On this server, run: %s".formatted(description, remedy));
                 case ImageContent.DifferencingVhd _ -> Optional.of("is a VHD, not an ISO.");
                 case ImageContent.Unrecognized _ -> truncationCheck.findProblem(file, "raw");
             };
@@ -176,7 +190,8 @@ public final class ImageCheck {
         var currentImage = image;
         for (int depth = 0; depth < MAX_BACKING_FILES; depth++) {
             var file =
-                    currentImage.path("full-backing-filename")
+                    currentImage
+                            .path("full-backing-filename")
                             .asText(currentImage.path("backing-filename").asText());
             // The chain ends here, or continues at a URL that QEMU resolves itself.
             if (!file.startsWith("/")) {
@@ -185,7 +200,8 @@ public final class ImageCheck {
             if (!Files.isReadable(Path.of(file))) {
                 return Optional.of(file);
             }
-            currentImage = queryInfo(file, currentImage.path("backing-filename-format").asText("")).json();
+            currentImage =
+                    queryInfo(file, currentImage.path("backing-filename-format").asText("")).json();
         }
         return Optional.empty();
     }
@@ -207,6 +223,7 @@ public final class ImageCheck {
 
     /**
      * Runs {@code qemu-img info}.
+     *
      * @param ignoreWriteLock whether to ignore a write lock held by another process on any server
      */
     private ImageInfo queryInfo(String path, String format, boolean ignoreWriteLock) {
@@ -220,7 +237,8 @@ public final class ImageCheck {
         var result = command.with(path).run(settings.timeout());
         try {
             return new ImageInfo(
-                    result, StoredJson.MAPPER.readTree(result.isSuccess() ? result.output() : "{}"));
+                    result,
+                    StoredJson.MAPPER.readTree(result.isSuccess() ? result.output() : "{}"));
         } catch (JsonProcessingException e) {
             return new ImageInfo(result, StoredJson.MAPPER.createObjectNode());
         }

@@ -20,6 +20,7 @@ public sealed interface ImageContent {
 
     /**
      * Content that must be converted, unpacked or downloaded again before use.
+     *
      * @param description the kind of content, such as "a ZIP archive"
      * @param remedy a command that produces a usable file
      */

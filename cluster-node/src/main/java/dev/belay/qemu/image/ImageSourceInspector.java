@@ -36,14 +36,19 @@ public final class ImageSourceInspector {
 
     /**
      * Describes a file to import.
+     *
      * @param format the format's name in qemu-img
      * @param iso whether the file is an ISO, which is imported without conversion
      * @param virtualSize the size of the virtual disk, in bytes
      * @param fileLengths the length of each file of the image, keyed by the virtual disk offset
-     * where that file's data starts
+     *     where that file's data starts
      */
     public record Source(
-            Path file, String format, boolean iso, long virtualSize, NavigableMap<Long, Long> fileLengths) {
+            Path file,
+            String format,
+            boolean iso,
+            long virtualSize,
+            NavigableMap<Long, Long> fileLengths) {
         public long totalFileBytes() {
             return fileLengths.values().stream().mapToLong(Long::longValue).sum();
         }
@@ -66,9 +71,13 @@ public final class ImageSourceInspector {
                     case ImageContent.Unsupported _ -> queryInfo(file);
                 };
         var format = info.path("format").asText();
-        if (content instanceof ImageContent.Unsupported(var description, var remedy) && format.equals("raw")) {
+        if (content instanceof ImageContent.Unsupported(var description, var remedy)
+                && format.equals("raw")) {
             throw unusableFileError(
-                    file, "is %s. On this server, run: %s. Then add the new file.", description, remedy);
+                    file,
+                    "is %s. On this server, run: %s. Then add the new file.",
+                    description,
+                    remedy);
         }
         var fileLengths =
                 validateAndMeasureFiles(
@@ -82,7 +91,8 @@ public final class ImageSourceInspector {
             throw unusableFileError(file, "is empty.");
         }
         rejectIfDefective(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(virtualSize)));
-        return new Source(file, format, format.equals("raw") && isIso(file), virtualSize, fileLengths);
+        return new Source(
+                file, format, format.equals("raw") && isIso(file), virtualSize, fileLengths);
     }
 
     private static Optional<VmdkDescriptor> readVmdkDescriptor(Path file) throws IOException {
@@ -136,7 +146,8 @@ public final class ImageSourceInspector {
             var name = extent.path("filename").asText();
             var path = Path.of(name);
             if (!path.isAbsolute() || !parentDirectory(path).equals(parentDirectory(file))) {
-                throw unusableFileError(file, "depends on %s. Put both files in the same directory.", name);
+                throw unusableFileError(
+                        file, "depends on %s. Put both files in the same directory.", name);
             }
             if (!path.equals(file) && !name.toLowerCase(Locale.ROOT).endsWith(".vmdk")) {
                 throw unusableFileError(
@@ -195,7 +206,9 @@ public final class ImageSourceInspector {
                     ImageContent.DifferencingVhd.REMEDY);
         }
         throw unusableFileError(
-                file, "is damaged or truncated: %s. Download or copy it again.", result.errorMessage());
+                file,
+                "is damaged or truncated: %s. Download or copy it again.",
+                result.errorMessage());
     }
 
     /**
@@ -237,9 +250,11 @@ public final class ImageSourceInspector {
         }
     }
 
-    private static HypervisorException unusableFileError(Path file, String reasonFormat, Object... args) {
+    private static HypervisorException unusableFileError(
+            Path file, String reasonFormat, Object... args) {
         return new HypervisorException(
-                "The file %s %s".formatted(Tool.shellQuote(file.toString()), reasonFormat.formatted(args)),
+                "The file %s %s"
+                        .formatted(Tool.shellQuote(file.toString()), reasonFormat.formatted(args)),
                 false);
     }
 }

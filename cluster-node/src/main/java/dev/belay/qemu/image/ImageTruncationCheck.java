@@ -54,6 +54,7 @@ public final class ImageTruncationCheck {
     /**
      * Returns the problem, or empty if none was found. The text starts with a verb, so the caller
      * must prepend the image's name.
+     *
      * @param format the image's format; only raw and qcow2 images are checked
      */
     Optional<String> findProblem(Path image, String format) {
@@ -68,14 +69,16 @@ public final class ImageTruncationCheck {
                 });
     }
 
-    private Optional<String> findProblem(Path image, String format, Predicate<QemuImgCommand> passesFullCheck) {
+    private Optional<String> findProblem(
+            Path image, String format, Predicate<QemuImgCommand> passesFullCheck) {
         try {
             if (!Files.isRegularFile(image) || !CHECKED_FORMATS.contains(format)) {
                 return Optional.empty();
             }
             long length = Files.size(image);
             long minLength = minLength(image, format);
-            return minLength <= length || (format.equals("qcow2") && passesFullCheck.test(checkCommand(image)))
+            return minLength <= length
+                            || (format.equals("qcow2") && passesFullCheck.test(checkCommand(image)))
                     ? Optional.empty()
                     : Optional.of(
                             "is truncated: its size is %s but should be at least %s. Download or copy it again, or wait if the transfer is still in progress."
@@ -103,7 +106,9 @@ public final class ImageTruncationCheck {
                     throw new HypervisorException(
                             "The image for disk '%s' (%s) %s"
                                     .formatted(
-                                            disk.name(), Tool.shellQuote(disk.path().orElseThrow()), reason),
+                                            disk.name(),
+                                            Tool.shellQuote(disk.path().orElseThrow()),
+                                            reason),
                             true);
                 });
     }
@@ -118,7 +123,8 @@ public final class ImageTruncationCheck {
     }
 
     private static boolean isComplete(Tool.Result result) {
-        return COMPLETE_EXIT_STATUSES.contains(result.status()) || QemuImgCommand.isLockFailure(result);
+        return COMPLETE_EXIT_STATUSES.contains(result.status())
+                || QemuImgCommand.isLockFailure(result);
     }
 
     private static String formatSize(long bytes, long missingBytes) {

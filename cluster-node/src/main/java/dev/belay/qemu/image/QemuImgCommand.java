@@ -67,7 +67,8 @@ public final class QemuImgCommand {
 
     /** Like {@link #toTool}, but also parses the JSON output of {@code info} or {@code measure}. */
     public Tool toJsonReadingTool(Consumer<JsonNode> jsonConsumer) {
-        return toTool().withOutputReader(output -> jsonConsumer.accept(StoredJson.MAPPER.readTree(output)));
+        return toTool().withOutputReader(
+                        output -> jsonConsumer.accept(StoredJson.MAPPER.readTree(output)));
     }
 
     /**

@@ -40,14 +40,16 @@ final class RawContent {
         if (startsWith(cdDescriptor, "\1CD001")) {
             // Use the ISO's volume size. A hybrid ISO also has a partition table for booting from
             // USB, but its partition sizes are rounded up.
-            return Integer.toUnsignedLong(cdDescriptor.getInt(80)) * Short.toUnsignedInt(cdDescriptor.getShort(128));
+            return Integer.toUnsignedLong(cdDescriptor.getInt(80))
+                    * Short.toUnsignedInt(cdDescriptor.getShort(128));
         }
         var gptHeader = read(disk, SECTOR_BYTES, SECTOR_BYTES);
         if (startsWith(gptHeader, "EFI PART")) {
             return lastGptPartitionEnd(disk, gptHeader);
         }
         var superblock = read(disk, EXT_SUPERBLOCK_OFFSET, SECTOR_BYTES);
-        if (superblock.limit() == SECTOR_BYTES && Short.toUnsignedInt(superblock.getShort(56)) == EXT_MAGIC) {
+        if (superblock.limit() == SECTOR_BYTES
+                && Short.toUnsignedInt(superblock.getShort(56)) == EXT_MAGIC) {
             return extFileSystemLength(superblock);
         }
         return bootSector.getShort(510) == (short) 0xAA55 ? lastMbrPartitionEnd(bootSector) : 0;
@@ -62,14 +64,19 @@ final class RawContent {
         return startsWith(descriptor, "\1CD001") || startsWith(descriptor, "\0BEA01");
     }
 
-    private static long lastGptPartitionEnd(FileChannel disk, ByteBuffer header) throws IOException {
+    private static long lastGptPartitionEnd(FileChannel disk, ByteBuffer header)
+            throws IOException {
         int entryCount = header.getInt(80);
-        if (entryCount < 1 || entryCount > MAX_GPT_ENTRIES || header.getInt(84) != GPT_ENTRY_BYTES) {
+        if (entryCount < 1
+                || entryCount > MAX_GPT_ENTRIES
+                || header.getInt(84) != GPT_ENTRY_BYTES) {
             return 0;
         }
         var entries = read(disk, header.getLong(72) * SECTOR_BYTES, entryCount * GPT_ENTRY_BYTES);
         long end = 0;
-        for (int offset = 0; offset + GPT_ENTRY_BYTES <= entries.limit(); offset += GPT_ENTRY_BYTES) {
+        for (int offset = 0;
+                offset + GPT_ENTRY_BYTES <= entries.limit();
+                offset += GPT_ENTRY_BYTES) {
             boolean isUsed = entries.getLong(offset) != 0 || entries.getLong(offset + 8) != 0;
             end = Math.max(end, isUsed ? (entries.getLong(offset + 40) + 1) * SECTOR_BYTES : 0);
         }
@@ -78,7 +85,9 @@ final class RawContent {
 
     private static long lastMbrPartitionEnd(ByteBuffer bootSector) {
         long end = 0;
-        for (int offset = MBR_TABLE_OFFSET; offset < MBR_TABLE_OFFSET + 4 * MBR_ENTRY_BYTES; offset += MBR_ENTRY_BYTES) {
+        for (int offset = MBR_TABLE_OFFSET;
+                offset < MBR_TABLE_OFFSET + 4 * MBR_ENTRY_BYTES;
+                offset += MBR_ENTRY_BYTES) {
             int bootFlag = Byte.toUnsignedInt(bootSector.get(offset));
             int type = Byte.toUnsignedInt(bootSector.get(offset + 4));
             if (bootFlag != 0 && bootFlag != 0x80) {
@@ -102,7 +111,8 @@ final class RawContent {
 
     private static boolean startsWith(ByteBuffer sector, String magic) {
         var bytes = magic.getBytes(StandardCharsets.US_ASCII);
-        return sector.limit() == SECTOR_BYTES && sector.slice(0, bytes.length).equals(ByteBuffer.wrap(bytes));
+        return sector.limit() == SECTOR_BYTES
+                && sector.slice(0, bytes.length).equals(ByteBuffer.wrap(bytes));
     }
 
     private static ByteBuffer read(FileChannel disk, long offset, int length) throws IOException {

@@ -37,8 +37,9 @@ public final class VmdkDescriptor {
 
     /**
      * Parses a descriptor.
+     *
      * @param head the first {@link #MAX_BYTES} bytes of a descriptor file, or of a sparse extent
-     * with an embedded descriptor
+     *     with an embedded descriptor
      */
     public VmdkDescriptor(byte[] head) {
         var text = new String(head, StandardCharsets.ISO_8859_1);
@@ -61,7 +62,8 @@ public final class VmdkDescriptor {
         if (extent.lookingAt()) {
             totalSectors += Long.parseLong(extent.group(2));
             hasUtf8Names &= isUtf8(line);
-            if (!extent.group(1).equals("RW") || !SUPPORTED_EXTENT_TYPES.contains(extent.group(3))) {
+            if (!extent.group(1).equals("RW")
+                    || !SUPPORTED_EXTENT_TYPES.contains(extent.group(3))) {
                 unsupportedExtent = Optional.of(extent.group(1) + " " + extent.group(3));
             }
         } else if (equalsIndex > 0) {
@@ -84,7 +86,9 @@ public final class VmdkDescriptor {
      * and cannot be recognized.
      */
     boolean isVmdk() {
-        return isEmbedded || isExtentWithoutDescriptor || (totalSectors > 0 && settings.containsKey("createtype"));
+        return isEmbedded
+                || isExtentWithoutDescriptor
+                || (totalSectors > 0 && settings.containsKey("createtype"));
     }
 
     private String setting(String key) {
@@ -92,7 +96,9 @@ public final class VmdkDescriptor {
     }
 
     private String encoding() {
-        return setting("encoding").matches("[A-Za-z][\\w-]{0,39}") ? setting("encoding") : "UNKNOWN";
+        return setting("encoding").matches("[A-Za-z][\\w-]{0,39}")
+                ? setting("encoding")
+                : "UNKNOWN";
     }
 
     /**
@@ -110,6 +116,7 @@ public final class VmdkDescriptor {
 
     /**
      * The reason why a VMDK cannot be used.
+     *
      * @param cause starts with a verb, so the caller must prepend the file's name
      */
     public record Defect(String cause, String remedy) {}

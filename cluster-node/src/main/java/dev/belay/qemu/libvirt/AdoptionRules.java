@@ -35,7 +35,8 @@ final class AdoptionRules {
         rules.checkMachine();
         domain.findAll("devices")
                 .forEach(devices ->
-                        devices.children().forEach(device -> rules.checkDevice(device, networkLookup)));
+                        devices.children()
+                                .forEach(device -> rules.checkDevice(device, networkLookup)));
         return rules.obstacles.stream().distinct().toList();
     }
 
@@ -57,7 +58,9 @@ final class AdoptionRules {
                             + "> does. Remove it with virsh edit.");
         }
         int diskCount = DomainDefinition.diskElements(domain).size();
-        addObstacleIf(diskCount < 1 || diskCount > MAX_DISKS, "The VM must have 1 to " + MAX_DISKS + " disks.");
+        addObstacleIf(
+                diskCount < 1 || diskCount > MAX_DISKS,
+                "The VM must have 1 to " + MAX_DISKS + " disks.");
         addObstacleIf(
                 domain.findAll("devices/interface").size() > MAX_NICS,
                 "The VM can have at most " + MAX_NICS + " NICs. Remove the others.");
@@ -149,7 +152,8 @@ final class AdoptionRules {
         }
         addObstacleIf(
                 nic.has("vlan")
-                        && (DomainDefinition.isXen(domain) || nic.get("vlan", "trunk").equals("yes")),
+                        && (DomainDefinition.isXen(domain)
+                                || nic.get("vlan", "trunk").equals("yes")),
                 name + " has a VLAN setting that Belay cannot apply. Use a bridge for each VLAN.");
         addObstacleIf(
                 !Set.of("", "1").contains(nic.get("driver", "queues")),

@@ -73,7 +73,9 @@ public final class DomainCheck {
         return Stream.of(statusXml)
                 .filter(xml -> !xml.isEmpty())
                 .flatMap(xml -> XmlElement.parse(xml).findAll("domain").stream())
-                .filter(liveDomain -> !deviceIds(liveDomain).equals(deviceIds(XmlElement.parse(adopted.definition()))))
+                .filter(liveDomain ->
+                        !deviceIds(liveDomain)
+                                .equals(deviceIds(XmlElement.parse(adopted.definition()))))
                 .findFirst()
                 .map(_ ->
                         "a device or ISO was changed in libvirt while the VM is running, and is not protected. Undo that, or stop and start the VM");
@@ -82,8 +84,10 @@ public final class DomainCheck {
     private static List<String> deviceIds(XmlElement domain) {
         return Stream.of(
                         DomainDefinition.removableMediaPaths(domain),
-                        domain.findAll("devices/disk/target").stream().map(target -> target.get("dev")),
-                        domain.findAll("devices/interface/mac").stream().map(mac -> mac.get("address")),
+                        domain.findAll("devices/disk/target").stream()
+                                .map(target -> target.get("dev")),
+                        domain.findAll("devices/interface/mac").stream()
+                                .map(mac -> mac.get("address")),
                         Stream.of("hostdev", "filesystem", "memory", "shmem")
                                 .flatMap(name -> domain.findAll("devices/" + name).stream())
                                 .map(XmlElement::name))

@@ -13,11 +13,13 @@ import java.util.stream.Stream;
  * A marker file showing that Belay controls a libvirt domain on this server. The file is named
  * after the domain's UUID and kept outside its definition, so editing the definition cannot remove
  * the claim.
+ *
  * @param appliedHash the hash of the definition that Belay passed to libvirt; empty while Belay is
- * still taking control of the domain
+ *     still taking control of the domain
  * @param storedHash the hash of the file in which libvirt stored that definition
  */
-public record DomainClaim(String uuid, String vm, String domain, String appliedHash, String storedHash) {
+public record DomainClaim(
+        String uuid, String vm, String domain, String appliedHash, String storedHash) {
     static final Path DIRECTORY = Path.of("/var/lib/libvirt/belay");
     private static final String SUFFIX = ".claim";
 
@@ -26,7 +28,8 @@ public record DomainClaim(String uuid, String vm, String domain, String appliedH
         return lines.size() < 4
                 ? Optional.empty()
                 : Optional.of(
-                        new DomainClaim(uuid, lines.get(0), lines.get(1), lines.get(2), lines.get(3)));
+                        new DomainClaim(
+                                uuid, lines.get(0), lines.get(1), lines.get(2), lines.get(3)));
     }
 
     public static List<DomainClaim> readAll() {
@@ -40,7 +43,9 @@ public record DomainClaim(String uuid, String vm, String domain, String appliedH
     /** Returns a warning if the definition was edited outside Belay. */
     public Optional<String> externalEditWarning(String server) {
         var currentXml = Virsh.local().storedXml(domain);
-        return storedHash.isEmpty() || currentXml.isEmpty() || Sha256.hex(currentXml).equals(storedHash)
+        return storedHash.isEmpty()
+                        || currentXml.isEmpty()
+                        || Sha256.hex(currentXml).equals(storedHash)
                 ? Optional.empty()
                 : Optional.of(
                         "The libvirt definition of %1$s was edited on %2$s, which has no effect yet. Undo the edit, or stop the VM and run on that server: belay vm change %1$s --from-libvirt"

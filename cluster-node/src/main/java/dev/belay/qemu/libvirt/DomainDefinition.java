@@ -1,7 +1,7 @@
 package dev.belay.qemu.libvirt;
 
+import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
-import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
@@ -9,8 +9,8 @@ import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
 import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.HypervisorException;
 import java.nio.charset.StandardCharsets;
@@ -67,6 +67,7 @@ public final class DomainDefinition {
     /**
      * Converts the definition to a VM spec. The domain's existing image files become disks of the
      * kind {@code SHARED}.
+     *
      * @param networkLookup returns the XML of the libvirt network with a given name
      * @throws HypervisorException if the VM cannot be adopted; the message lists all reasons
      */
@@ -92,10 +93,7 @@ public final class DomainDefinition {
                         domain.findAll("devices/interface").stream()
                                 .map(nic -> toNicSpec(nic, networkLookup))
                                 .toList())
-                .withGuestOs(
-                        xml.contains("microsoft.com/win/")
-                                ? GuestOs.WINDOWS
-                                : GuestOs.LINUX)
+                .withGuestOs(xml.contains("microsoft.com/win/") ? GuestOs.WINDOWS : GuestOs.LINUX)
                 // UEFI_SECURE is the only firmware with a variable store, so it is used even
                 // without Secure Boot.
                 .withFirmware(hasUefiVariables(domain) ? Firmware.UEFI_SECURE : Firmware.BIOS)
@@ -108,7 +106,9 @@ public final class DomainDefinition {
                 .withAdopted(
                         Optional.of(
                                 new AdoptedDomain(
-                                        isXen(domain) ? AdoptedDomain.Driver.XEN : AdoptedDomain.Driver.QEMU,
+                                        isXen(domain)
+                                                ? AdoptedDomain.Driver.XEN
+                                                : AdoptedDomain.Driver.QEMU,
                                         name(),
                                         uuid(),
                                         xml,
@@ -178,6 +178,7 @@ public final class DomainDefinition {
 
     /**
      * Returns the XML with its disk and NVRAM paths replaced.
+     *
      * @param files maps each old path to a new file of the same format
      */
     public String withFiles(Map<String, Path> files) {
@@ -188,14 +189,18 @@ public final class DomainDefinition {
         }
         Optional.ofNullable(files.get(nvramPath()))
                 .ifPresent(file ->
-                        copy.getOrAddChild("os").getOrAddChild("nvram").unset("type").setText(file.toString()));
+                        copy.getOrAddChild("os")
+                                .getOrAddChild("nvram")
+                                .unset("type")
+                                .setText(file.toString()));
         return copy.xml();
     }
 
     private static NicSpec toNicSpec(XmlElement nic, UnaryOperator<String> networkLookup) {
         var model =
                 Stream.of(NicModel.values())
-                        .filter(candidate -> candidate.name().equalsIgnoreCase(nic.get("model", "type")))
+                        .filter(candidate ->
+                                candidate.name().equalsIgnoreCase(nic.get("model", "type")))
                         .findFirst()
                         .orElse(NicModel.VIRTIO);
         var spec =

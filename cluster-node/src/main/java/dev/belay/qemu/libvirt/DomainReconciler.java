@@ -2,8 +2,8 @@ package dev.belay.qemu.libvirt;
 
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -46,12 +46,15 @@ public final class DomainReconciler {
 
     /**
      * Creates the reconciler.
+     *
      * @param adoptedVms the adopted VMs, by UUID
      * @param isRunningLocally tests whether a VM is running on this server; trial starts do not
-     * count
+     *     count
      */
     public DomainReconciler(
-            Supplier<Map<String, VmSpec>> adoptedVms, Predicate<VmName> isRunningLocally, TrialStart.TpmLauncher tpmLauncher) {
+            Supplier<Map<String, VmSpec>> adoptedVms,
+            Predicate<VmName> isRunningLocally,
+            TrialStart.TpmLauncher tpmLauncher) {
         this.adoptedVms = adoptedVms;
         this.isRunningLocally = isRunningLocally;
         this.tpmLauncher = tpmLauncher;
@@ -71,7 +74,8 @@ public final class DomainReconciler {
             if (lastAttempt == null
                     || lastAttempt.nextDueNanos().hasPassed()
                     || !lastAttempt.inputs().equals(inputs(specs.get(uuid)))) {
-                LockedDomain.tryLock(uuid, Duration.ZERO).ifPresent(domain -> reconcile(uuid, domain));
+                LockedDomain.tryLock(uuid, Duration.ZERO)
+                        .ifPresent(domain -> reconcile(uuid, domain));
             }
         }
     }
@@ -109,7 +113,8 @@ public final class DomainReconciler {
             var delay =
                     spec == null
                             ? RETRY_INTERVAL
-                            : problem.map(reason -> retryDelay(reason, failures)).orElse(RETEST_INTERVAL);
+                            : problem.map(reason -> retryDelay(reason, failures))
+                                    .orElse(RETEST_INTERVAL);
             lastAttempts.put(
                     uuid,
                     new Attempt(
@@ -121,7 +126,9 @@ public final class DomainReconciler {
             } else {
                 problem.ifPresent(reason ->
                         log.warn(
-                                "Cannot remove domain {} from libvirt; will retry: {}", uuid, reason));
+                                "Cannot remove domain {} from libvirt; will retry: {}",
+                                uuid,
+                                reason));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -140,7 +147,8 @@ public final class DomainReconciler {
             Virsh.local().checkVersion(true);
         }
         domain.define(spec);
-        boolean hasPassed = TrialStart.lastResult(spec.adopted().orElseThrow()).equals(Optional.of(""));
+        boolean hasPassed =
+                TrialStart.lastResult(spec.adopted().orElseThrow()).equals(Optional.of(""));
         if (!isRunningLocally.test(spec.name()) && !(hasPassed && hasThirdPartyHooks())) {
             TrialStart.run(domain, spec, tpmLauncher);
         }

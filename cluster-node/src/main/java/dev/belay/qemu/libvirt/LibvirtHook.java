@@ -18,7 +18,8 @@ import java.util.stream.Stream;
  */
 public record LibvirtHook(Virsh virsh) {
     static final String REFUSAL_MESSAGE = "Belay protects this VM";
-    private static final String APPARMOR_RULE = "/run/belay-libvirt/*/{qemu.qmp,tpm.sock,tpm.nbd} rw,\n";
+    private static final String APPARMOR_RULE =
+            "/run/belay-libvirt/*/{qemu.qmp,tpm.sock,tpm.nbd} rw,\n";
     private static final Path APPARMOR_DIR = Path.of("/etc/apparmor.d");
 
     public Path file() {
@@ -65,7 +66,8 @@ public record LibvirtHook(Virsh virsh) {
                                 : "local/abstractions/libvirt-qemu");
         var rules = Virsh.readOrEmpty(file);
         if (!profile.isEmpty() && !rules.contains(APPARMOR_RULE)) {
-            DurableFile.write(file, rules + "\n# Sockets of VMs that Belay protects\n" + APPARMOR_RULE);
+            DurableFile.write(
+                    file, rules + "\n# Sockets of VMs that Belay protects\n" + APPARMOR_RULE);
         }
     }
 

@@ -1,7 +1,7 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
@@ -63,6 +63,7 @@ public final class LockedDomain implements AutoCloseable {
     /**
      * Marks the domain as controlled by Belay. From then on, libvirt starts it only at Belay's
      * request.
+     *
      * @param isAdopted whether the VM is already registered in the cluster
      */
     public void claim(VmSpec spec, boolean isAdopted) throws IOException {
@@ -99,7 +100,9 @@ public final class LockedDomain implements AutoCloseable {
                                         && claim.vm().equals(spec.name().value()))
                         .isEmpty()) {
             if (storedXml.isEmpty()
-                    && DomainClaim.read(uuid).filter(claim -> !claim.storedHash().isEmpty()).isPresent()) {
+                    && DomainClaim.read(uuid)
+                            .filter(claim -> !claim.storedHash().isEmpty())
+                            .isPresent()) {
                 log.warn("{} was undefined in libvirt; defining it again", spec.name());
             }
             redefine(spec);
@@ -183,7 +186,8 @@ public final class LockedDomain implements AutoCloseable {
         }
         var storedXml = virsh.storedXml(claim.get().domain());
         boolean isReleasedManually =
-                Files.exists(savedFile("released")) && !Sha256.hex(storedXml).equals(claim.get().storedHash());
+                Files.exists(savedFile("released"))
+                        && !Sha256.hex(storedXml).equals(claim.get().storedHash());
         if (claim.get().appliedHash().isEmpty()) {
             // The adoption includes a trial start. The domain is left over from it if Belay exited
             // in the meantime.
@@ -191,7 +195,8 @@ public final class LockedDomain implements AutoCloseable {
         } else if (storedXml.contains(uuid) && !isReleasedManually) {
             saveDefinition("removed", storedXml);
             if (!formerNames().contains(new VmName(claim.get().vm()))) {
-                DurableFile.write(namesFile(), claim.get().vm() + "\n" + Virsh.readOrEmpty(namesFile()));
+                DurableFile.write(
+                        namesFile(), claim.get().vm() + "\n" + Virsh.readOrEmpty(namesFile()));
             }
             virsh.execute(
                     ("undefine --managed-save "

@@ -37,8 +37,9 @@ public final class StartDefinition {
 
     /**
      * Adapts the domain for QEMU.
+     *
      * @param arguments additional QEMU arguments, which must create one block node per disk: {@code
-     * vd0}, {@code vd1} and so on
+     *     vd0}, {@code vd1} and so on
      */
     public StartDefinition forQemu(List<String> taps, List<String> arguments) {
         domain.set("xmlns:qemu", "http://libvirt.org/schemas/domain/qemu/1.0");

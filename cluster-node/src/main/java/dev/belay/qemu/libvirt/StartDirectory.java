@@ -75,7 +75,9 @@ public record StartDirectory(String ticket) {
         if (Files.exists(Path.of("/sys/fs/selinux/enforce"))) {
             // libvirt does not set SELinux labels on paths in qemu:commandline. A chcon failure is
             // ignored, because QEMU then reports the denied access.
-            Tool.run(CHCON_TIMEOUT, List.of("chcon", "-R", "-t", "svirt_image_t", path().toString()));
+            Tool.run(
+                    CHCON_TIMEOUT,
+                    List.of("chcon", "-R", "-t", "svirt_image_t", path().toString()));
         }
         try (var files = Files.list(path())) {
             for (var file : Stream.concat(files, Stream.of(path())).toList()) {

@@ -16,7 +16,8 @@ import java.util.regex.Pattern;
  * memory.
  */
 final class StartProgress {
-    private static final Pattern MEMORY_FIELD = Pattern.compile("(?:VmRSS|HugetlbPages):\\s+(\\d+) kB");
+    private static final Pattern MEMORY_FIELD =
+            Pattern.compile("(?:VmRSS|HugetlbPages):\\s+(\\d+) kB");
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
     private StartProgress() {}
@@ -25,7 +26,8 @@ final class StartProgress {
      * Runs the call, and interrupts it once {@code allocatedMemory} has not grown for {@code
      * stallTimeout}.
      */
-    static Tool.Result await(Supplier<Tool.Result> call, LongSupplier allocatedMemory, Duration stallTimeout) {
+    static Tool.Result await(
+            Supplier<Tool.Result> call, LongSupplier allocatedMemory, Duration stallTimeout) {
         var result = new CompletableFuture<Tool.Result>();
         var thread =
                 Thread.ofVirtual().name("virsh-create").start(() -> result.complete(call.get()));
@@ -56,7 +58,8 @@ final class StartProgress {
         try {
             var status =
                     Files.readString(Path.of("/proc", Files.readString(pidFile).strip(), "status"));
-            return MEMORY_FIELD.matcher(status)
+            return MEMORY_FIELD
+                    .matcher(status)
                     .results()
                     .mapToLong(match -> Long.parseLong(match.group(1)))
                     .sum();

@@ -44,7 +44,8 @@ final class TrialDisks implements Closeable {
                                 server.getInetAddress().getHostAddress(), server.getLocalPort()));
         if (isAdoption && !spec.mirroredDiskIndexes().isEmpty()) {
             blockNodes.add("blkdebug,node-name=gap,image.driver=null-co,image.size=" + SIZE_BYTES);
-            blockNodes.add("quorum,node-name=both,vote-threshold=2,children.0=remote,children.1=gap");
+            blockNodes.add(
+                    "quorum,node-name=both,vote-threshold=2,children.0=remote,children.1=gap");
         }
         return blockNodes.stream().flatMap(blockNode -> Stream.of("-blockdev", blockNode)).toList();
     }

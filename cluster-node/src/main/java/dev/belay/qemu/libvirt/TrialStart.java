@@ -68,7 +68,8 @@ public final class TrialStart {
      * Runs the trial and throws if it fails. The domain must have a {@link DomainClaim} and be
      * defined in libvirt. The VM must not be running on this server.
      */
-    public static void run(LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
+    public static void run(LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher)
+            throws IOException {
         if (startAndCheckHook(domain, spec, tpmLauncher)) {
             return;
         }
@@ -95,7 +96,8 @@ public final class TrialStart {
      * Starts the domain once and returns true if libvirt ran the hook. The hook deletes the ticket
      * file that authorizes the start.
      */
-    private static boolean startAndCheckHook(LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
+    private static boolean startAndCheckHook(
+            LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
         var adopted = spec.adopted().orElseThrow();
         var directory = StartDirectory.random();
         var definition = new StartDefinition(spec, directory).asTrial();

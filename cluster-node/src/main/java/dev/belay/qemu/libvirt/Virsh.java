@@ -32,7 +32,8 @@ public record Virsh(AdoptedDomain.Driver driver) {
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(3);
     private static final Pattern DAEMON_VERSION = Pattern.compile("daemon: (\\d{1,4})\\.\\S+");
-    private static final Pattern HYPERVISOR_VERSION = Pattern.compile("hypervisor: \\w+ (\\d{1,4})\\.\\S+");
+    private static final Pattern HYPERVISOR_VERSION =
+            Pattern.compile("hypervisor: \\w+ (\\d{1,4})\\.\\S+");
 
     public static Virsh local() {
         return new Virsh(XenHost.isDom0() ? AdoptedDomain.Driver.XEN : AdoptedDomain.Driver.QEMU);
@@ -60,7 +61,8 @@ public record Virsh(AdoptedDomain.Driver driver) {
                     true);
         }
         var qemu = HYPERVISOR_VERSION.matcher(output);
-        if (needsTpm && (!qemu.find() || Integer.parseInt(qemu.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
+        if (needsTpm
+                && (!qemu.find() || Integer.parseInt(qemu.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
             throw new HypervisorException(
                     "Replicating a TPM requires QEMU %d.0 or later in libvirt. Upgrade QEMU, or suspend BitLocker or similar and remove the TPM."
                             .formatted(MIN_QEMU_VERSION_FOR_TPM),
@@ -199,7 +201,9 @@ public record Virsh(AdoptedDomain.Driver driver) {
                                 "virsh",
                                 "-q",
                                 "-c",
-                                driver == AdoptedDomain.Driver.XEN ? "xen:///system" : "qemu:///system"));
+                                driver == AdoptedDomain.Driver.XEN
+                                        ? "xen:///system"
+                                        : "qemu:///system"));
         command.addAll(List.of(args));
         var result = runner.apply(command);
         if (result.status() < 0

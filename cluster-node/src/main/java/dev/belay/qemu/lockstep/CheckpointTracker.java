@@ -73,7 +73,10 @@ public final class CheckpointTracker {
     public synchronized void onEvent(String name, long now) {
         lastEventNanos = now;
         if (name.equals("STOP")) {
-            causedByDivergence = lastStopNanos >= 0 && now - lastStopNanos < minPeriodicIntervalNanos() && !nextIsForced;
+            causedByDivergence =
+                    lastStopNanos >= 0
+                            && now - lastStopNanos < minPeriodicIntervalNanos()
+                            && !nextIsForced;
             nextIsForced = false;
             currentStopNanos = now;
             lastStopNanos = now;
@@ -107,7 +110,8 @@ public final class CheckpointTracker {
 
     /** Summarizes the checkpoints that ended after the given time. */
     synchronized CheckpointDelayPolicy.Sample sampleSince(long since) {
-        var checkpoints = history.stream().filter(checkpoint -> checkpoint.resumeNanos() > since).toList();
+        var checkpoints =
+                history.stream().filter(checkpoint -> checkpoint.resumeNanos() > since).toList();
         return new CheckpointDelayPolicy.Sample(
                 checkpoints.size(),
                 (int) checkpoints.stream().filter(Checkpoint::causedByDivergence).count(),

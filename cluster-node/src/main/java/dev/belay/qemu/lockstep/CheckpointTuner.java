@@ -1,14 +1,14 @@
 package dev.belay.qemu.lockstep;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.PairState;
 import dev.belay.decision.replica.CheckpointDelayPolicy;
-import dev.belay.os.Tool;
 import dev.belay.os.Await;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.LockstepStatistics;
 import java.time.Duration;
@@ -71,7 +71,9 @@ public final class CheckpointTuner {
     public Optional<LockstepStatistics> statistics() {
         return statistics.map(snapshot ->
                 snapshot.withTotals(
-                        checkpoints.count(), checkpoints.divergenceCount(), checkpoints.pausedMillis()));
+                        checkpoints.count(),
+                        checkpoints.divergenceCount(),
+                        checkpoints.pausedMillis()));
     }
 
     public void poll() {
@@ -81,7 +83,9 @@ public final class CheckpointTuner {
         }
         var currentDelay = delay.get();
         var sample = checkpoints.sampleSince(lastDecisionNanos);
-        var nextDelay = CheckpointDelayPolicy.nextDelay(currentDelay, sample, latencyBudget(), settings.delayBounds());
+        var nextDelay =
+                CheckpointDelayPolicy.nextDelay(
+                        currentDelay, sample, latencyBudget(), settings.delayBounds());
         updateStatistics(nextDelay);
         if (sample.checkpoints() >= CheckpointDelayPolicy.MIN_SAMPLE_SIZE) {
             lastDecisionNanos = System.nanoTime();
@@ -187,7 +191,8 @@ public final class CheckpointTuner {
                                 checkpoints.maxPauseMillisSince(lastPollNanos),
                                 newCheckpoints == 0
                                         ? Optional.empty()
-                                        : difference(lastBytesSent, bytesSent).map(bytes -> bytes / newCheckpoints),
+                                        : difference(lastBytesSent, bytesSent)
+                                                .map(bytes -> bytes / newCheckpoints),
                                 delay.toMillis(),
                                 latencyBudget().toMillis()));
         lastPollNanos = now;
@@ -206,7 +211,9 @@ public final class CheckpointTuner {
      * during lockstep.
      */
     private OptionalLong queryBytesSent() {
-        var destination = PairCommand.endpoint(pairState.address().host(), pairState.address().migrationPort());
+        var destination =
+                PairCommand.endpoint(
+                        pairState.address().host(), pairState.address().migrationPort());
         var result = Tool.run(SS_COMMAND_TIMEOUT, List.of("ss", "-tinH", "dst", destination));
         var matcher = BYTES_SENT.matcher(result.output());
         var total = OptionalLong.empty();

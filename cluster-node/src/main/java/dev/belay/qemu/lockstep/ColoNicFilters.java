@@ -1,11 +1,11 @@
 package dev.belay.qemu.lockstep;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
-import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,10 +54,12 @@ public final class ColoNicFilters {
             // The long delay prevents a reconnect, which would lose packets without any error.
             addChardev(
                     "mirror0-" + nic,
-                    clientBackend(inetAddress(ports.mirror())).put("reconnect-ms", RECONNECT_DELAY_MILLIS));
+                    clientBackend(inetAddress(ports.mirror()))
+                            .put("reconnect-ms", RECONNECT_DELAY_MILLIS));
             addChardev(
                     "compare1-" + nic,
-                    clientBackend(inetAddress(ports.compare())).put("reconnect-ms", RECONNECT_DELAY_MILLIS));
+                    clientBackend(inetAddress(ports.compare()))
+                            .put("reconnect-ms", RECONNECT_DELAY_MILLIS));
             addLocalSocketPair("compare0-" + nic, "compare0in-" + nic, "cmp" + nic);
             addLocalSocketPair("compareout-" + nic, "compareout0-" + nic, "out" + nic);
         }
@@ -102,7 +104,8 @@ public final class ColoNicFilters {
                 .toList();
     }
 
-    private void addLocalSocketPair(String server, String client, String socket) throws IOException {
+    private void addLocalSocketPair(String server, String client, String socket)
+            throws IOException {
         var path = files.filterSocket(socket);
         Files.deleteIfExists(path);
         addChardev(server, backend(unixAddress(path.toString()), true).put("wait", false));
@@ -111,7 +114,9 @@ public final class ColoNicFilters {
 
     private ObjectNode inetAddress(int port) {
         var address = QmpClient.arguments().put("type", "inet");
-        address.putObject("data").put("host", peerAddress.host()).put("port", Integer.toString(port));
+        address.putObject("data")
+                .put("host", peerAddress.host())
+                .put("port", Integer.toString(port));
         return address;
     }
 
@@ -149,12 +154,18 @@ public final class ColoNicFilters {
                         .put("vnet_hdr_support", true));
     }
 
-    private Command redirectorCommand(int nic, String idPrefix, String direction, String chardevPrefix) {
+    private Command redirectorCommand(
+            int nic, String idPrefix, String direction, String chardevPrefix) {
         return netFilterCommand(nic, "filter-redirector", idPrefix, "rx", direction, chardevPrefix);
     }
 
     private Command netFilterCommand(
-            int nic, String type, String idPrefix, String queue, String direction, String chardevPrefix) {
+            int nic,
+            String type,
+            String idPrefix,
+            String queue,
+            String direction,
+            String chardevPrefix) {
         var arguments =
                 QmpClient.arguments()
                         .put("netdev", "hn" + nic)

@@ -1,13 +1,13 @@
 package dev.belay.qemu.lockstep;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,10 +1,10 @@
 package dev.belay.qemu.lockstep;
 
-import dev.belay.qemu.replication.PairQmp;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairQmp.Command;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -69,10 +69,15 @@ public final class DirtyTrackingWorkaround {
         }
         // Preserve the guest's register selection, because the guest may have been paused between
         // selecting a register and accessing it.
-        var savedAddress = parseNumber(runMonitorCommands(portReadCommand('w', PCI_CONFIG_ADDRESS)));
+        var savedAddress =
+                parseNumber(runMonitorCommands(portReadCommand('w', PCI_CONFIG_ADDRESS)));
         try {
             var register =
-                    BIOS_WINDOW_REGISTERS.get(parseNumber(runMonitorCommands(portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE), portReadCommand('w', PCI_CONFIG_DATA))));
+                    BIOS_WINDOW_REGISTERS.get(
+                            parseNumber(
+                                    runMonitorCommands(
+                                            portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE),
+                                            portReadCommand('w', PCI_CONFIG_DATA))));
             if (register == null) {
                 log.warn(
                         "Unknown chipset for this machine type; under emulation, the secondary may diverge from the primary");
@@ -82,9 +87,12 @@ public final class DirtyTrackingWorkaround {
             var savedMapping =
                     parseNumber(
                             runMonitorCommands(
-                                    portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE | (register & ~3)),
+                                    portWriteCommand(
+                                            'w', PCI_CONFIG_ADDRESS, HOST_BRIDGE | (register & ~3)),
                                     portReadCommand('b', port)));
-            runMonitorCommands(portWriteCommand('b', port, savedMapping ^ READ_ENABLE_BITS), portWriteCommand('b', port, savedMapping));
+            runMonitorCommands(
+                    portWriteCommand('b', port, savedMapping ^ READ_ENABLE_BITS),
+                    portWriteCommand('b', port, savedMapping));
         } finally {
             runMonitorCommands(portWriteCommand('w', PCI_CONFIG_ADDRESS, savedAddress));
         }

@@ -102,7 +102,9 @@ final class HeldFrames {
     /** Processes a packet from the tap, and returns any released frames as messages for QEMU. */
     List<ByteBuffer> accept(byte[] packet) {
         var frame =
-                ByteBuffer.wrap(packet).position(Math.min(SOCKET_HEADER_BYTES, packet.length)).slice();
+                ByteBuffer.wrap(packet)
+                        .position(Math.min(SOCKET_HEADER_BYTES, packet.length))
+                        .slice();
         if (isTicket(packet, frame)) {
             return release(frame.getLong(TICKET_HEADER.length + Long.BYTES));
         }
@@ -110,14 +112,18 @@ final class HeldFrames {
             return List.of();
         }
         int strippedBytes = PROBE_LENGTH - frame.limit();
-        if (frame.getShort(ETHERTYPE_OFFSET) == 0 && strippedBytes >= 0 && strippedBytes <= MAX_HEADER_BYTES) {
-            if (strippedBytes != qemuHeaderBytes && (strippedBytes == 0 || strippedBytes >= SOCKET_HEADER_BYTES)) {
+        if (frame.getShort(ETHERTYPE_OFFSET) == 0
+                && strippedBytes >= 0
+                && strippedBytes <= MAX_HEADER_BYTES) {
+            if (strippedBytes != qemuHeaderBytes
+                    && (strippedBytes == 0 || strippedBytes >= SOCKET_HEADER_BYTES)) {
                 qemuHeaderBytes = strippedBytes;
                 // Earlier tickets had the wrong header length and were lost, so a new ticket is
                 // needed.
                 lastTicketedNumber = 0;
             }
-        } else if (mustWait(frame) && queuedBytes + packet.length + FRAME_OVERHEAD_BYTES <= MAX_BYTES) {
+        } else if (mustWait(frame)
+                && queuedBytes + packet.length + FRAME_OVERHEAD_BYTES <= MAX_BYTES) {
             queuedBytes += packet.length + FRAME_OVERHEAD_BYTES;
             queue.add(new QueuedFrame(++lastFrameNumber, ByteBuffer.wrap(packet)));
         }
@@ -177,9 +183,15 @@ final class HeldFrames {
             int length = packet.limit() - SOCKET_HEADER_BYTES;
             var message = message(qemuHeaderBytes, length);
             int frameOffset = message.position();
-            message.put(frameOffset - qemuHeaderBytes, packet, 0, Math.min(qemuHeaderBytes, SOCKET_HEADER_BYTES))
+            message.put(
+                            frameOffset - qemuHeaderBytes,
+                            packet,
+                            0,
+                            Math.min(qemuHeaderBytes, SOCKET_HEADER_BYTES))
                     .put(frameOffset, packet, SOCKET_HEADER_BYTES, length)
-                    .put(frameOffset + SOURCE_MAC_OFFSET, (byte) (message.get(frameOffset + SOURCE_MAC_OFFSET) | 1));
+                    .put(
+                            frameOffset + SOURCE_MAC_OFFSET,
+                            (byte) (message.get(frameOffset + SOURCE_MAC_OFFSET) | 1));
             messages.add(message.rewind());
         }
         return messages;

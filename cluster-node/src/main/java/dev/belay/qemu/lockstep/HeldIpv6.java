@@ -1,11 +1,11 @@
 package dev.belay.qemu.lockstep;
 
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.model.spec.Ipv6;
-import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Ipv6Rule;
+import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.HashMap;

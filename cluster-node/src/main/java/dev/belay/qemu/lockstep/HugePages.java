@@ -83,6 +83,7 @@ public final class HugePages {
     /**
      * Starts the conversion on a new thread. Call this when QEMU starts receiving the guest's
      * memory.
+     *
      * @param memoryMib the guest's memory size
      */
     public static void collapse(ProcessId qemu, int memoryMib, BooleanSupplier shouldStop) {
@@ -104,7 +105,10 @@ public final class HugePages {
                 if (shouldStop.getAsBoolean() || !Await.sleepMillis(POLL_MILLIS)) {
                     return;
                 }
-                pendingChunks = splitIntoChunks(findSmallPageRanges(Files.readAllLines(proc.resolve("smaps")), minBytes));
+                pendingChunks =
+                        splitIntoChunks(
+                                findSmallPageRanges(
+                                        Files.readAllLines(proc.resolve("smaps")), minBytes));
             }
             collapseChunks(pid, proc.resolve("mem"), pendingChunks, shouldStop);
         } catch (IOException e) {
@@ -112,13 +116,16 @@ public final class HugePages {
         }
     }
 
-    private static void collapseChunks(long pid, Path memory, List<Range> chunks, BooleanSupplier shouldStop)
+    private static void collapseChunks(
+            long pid, Path memory, List<Range> chunks, BooleanSupplier shouldStop)
             throws IOException {
         try (var memoryChannel = FileChannel.open(memory)) {
             long pidfd = syscall(PIDFD_OPEN, pid, 0, 0, 0, 0);
             try {
                 var pendingChunks = chunks;
-                for (int attempt = 0; attempt < MAX_ATTEMPTS && !pendingChunks.isEmpty(); attempt++) {
+                for (int attempt = 0;
+                        attempt < MAX_ATTEMPTS && !pendingChunks.isEmpty();
+                        attempt++) {
                     var failedChunks = new ArrayList<Range>();
                     for (var chunk : pendingChunks) {
                         if (shouldStop.getAsBoolean()) {
@@ -132,7 +139,9 @@ public final class HugePages {
                     pendingChunks = failedChunks;
                 }
                 log.debug(
-                        "All but {} memory ranges of process {} use huge pages", pendingChunks.size(), pid);
+                        "All but {} memory ranges of process {} use huge pages",
+                        pendingChunks.size(),
+                        pid);
             } finally {
                 var _ = (int) CLOSE.invokeExact((int) pidfd);
             }
@@ -166,6 +175,7 @@ public final class HugePages {
     /**
      * Returns the anonymous mappings that have at least the given size and are not marked for huge
      * pages.
+     *
      * @param smaps lines in the format of proc_pid_smaps(5)
      */
     static List<Range> findSmallPageRanges(List<String> smaps, long minBytes) {
@@ -173,7 +183,9 @@ public final class HugePages {
         var range = Optional.<Range>empty();
         for (var line : smaps) {
             if (ANY_MAPPING.matcher(line).matches()) {
-                range = parseAnonymousMapping(line).filter(mapping -> mapping.to() - mapping.from() >= minBytes);
+                range =
+                        parseAnonymousMapping(line)
+                                .filter(mapping -> mapping.to() - mapping.from() >= minBytes);
             } else if (line.startsWith("VmFlags:") && !line.contains(" hg")) {
                 range.ifPresent(ranges::add);
             }
@@ -200,7 +212,8 @@ public final class HugePages {
         }
     }
 
-    private static long syscall(long number, long arg1, long arg2, long arg3, long arg4, long arg5) throws Throwable {
+    private static long syscall(long number, long arg1, long arg2, long arg3, long arg4, long arg5)
+            throws Throwable {
         return (long) SYSCALL.invokeExact(number, arg1, arg2, arg3, arg4, arg5);
     }
 }

@@ -1,8 +1,8 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.util.Optional;
 
@@ -37,7 +37,9 @@ final class FlashWriteDetector {
 
     /** Throws if the flash was written. Call this once the guest is paused for the switchover. */
     void throwIfWritten() {
-        if (flashNode.filter(flash -> qmp.dirtyBytes(flash).getOrDefault(BITMAP, 0L) > 0).isPresent()) {
+        if (flashNode
+                .filter(flash -> qmp.dirtyBytes(flash).getOrDefault(BITMAP, 0L) > 0)
+                .isPresent()) {
             throw new HypervisorException(
                     "the firmware wrote a UEFI variable during the memory copy, which is normal while the guest is booting",
                     true);

@@ -1,13 +1,13 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.SyncProgressTracker;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 import java.util.Set;
@@ -21,7 +21,8 @@ public final class MemoryCopy {
     private static final int MAX_DOWNTIME_MILLIS = 2_000;
     private static final double DOWNTIME_GROWTH_FACTOR = 1.25;
 
-    private static final Set<String> TERMINAL_STATUSES = Set.of("failed", "cancelled", "completed", "none");
+    private static final Set<String> TERMINAL_STATUSES =
+            Set.of("failed", "cancelled", "completed", "none");
 
     private final PairQmp qmp;
     private final PairAddress peerAddress;
@@ -29,6 +30,7 @@ public final class MemoryCopy {
 
     /**
      * Creates a copy operation.
+     *
      * @param extraCapability an additional QEMU migration capability to enable
      */
     public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraCapability) {
@@ -39,18 +41,23 @@ public final class MemoryCopy {
 
     /**
      * Copies memory until QEMU pauses the guest for the switchover.
+     *
      * @param parameters additional migration parameters
      * @param checkAborted throws to abort the copy
      */
     public void run(ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
-        qmp.setMigrationCapabilities(true, "return-path", "pause-before-switchover", extraCapability);
+        qmp.setMigrationCapabilities(
+                true, "return-path", "pause-before-switchover", extraCapability);
         qmp.run(
                 "migrate-set-parameters",
                 parameters.put("max-bandwidth", 0).put("downtime-limit", downtimeLimitMillis(0)));
         qmp.run(
                 "migrate",
                 QmpClient.arguments()
-                        .put("uri", PairCommand.migrationUri(peerAddress.host(), peerAddress.migrationPort())));
+                        .put(
+                                "uri",
+                                PairCommand.migrationUri(
+                                        peerAddress.host(), peerAddress.migrationPort())));
         var passes = 1;
         while (true) {
             checkAborted.run();
@@ -87,11 +94,15 @@ public final class MemoryCopy {
      * memory, so that the copy finishes even for a write-heavy guest.
      */
     static int downtimeLimitMillis(int passes) {
-        return (int) Math.min(MAX_DOWNTIME_MILLIS, MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passes));
+        return (int)
+                Math.min(
+                        MAX_DOWNTIME_MILLIS,
+                        MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passes));
     }
 
     /**
      * Performs the switchover and waits for the expected migration status.
+     *
      * @return false on timeout
      */
     public boolean finish(String expectedStatus, Duration timeout, Runnable checkAborted) {

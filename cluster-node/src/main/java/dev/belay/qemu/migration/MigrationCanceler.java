@@ -1,8 +1,8 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 import java.util.Set;
@@ -27,8 +27,12 @@ public final class MigrationCanceler {
                         TIMEOUT,
                         () -> {
                             var status = qmp.migrationStatus();
-                            if (!SETTLED_STATUSES.contains(status) && !status.equals("cancelling")) {
-                                qmp.tryRun("migrate_cancel", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
+                            if (!SETTLED_STATUSES.contains(status)
+                                    && !status.equals("cancelling")) {
+                                qmp.tryRun(
+                                        "migrate_cancel",
+                                        QmpClient.arguments(),
+                                        PairQmp.DEFAULT_TIMEOUT);
                             }
                             return SETTLED_STATUSES.contains(status);
                         });

@@ -1,19 +1,19 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.mirror.DiskSyncJobs;
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.PairState;
-import dev.belay.qemu.replication.SyncContext;
-import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.replica.HypervisorException;
 import java.util.List;
 
@@ -74,7 +74,9 @@ public final class MigrationSource {
                         targetEpoch,
                         disksToCopy,
                         diskIndex -> PairCommand.remoteNodeName(diskIndex, targetEpoch),
-                        (diskIndex, node) -> PairCommand.mirrorNode(node, manifest, diskIndex, targetEpoch, state.address()));
+                        (diskIndex, node) ->
+                                PairCommand.mirrorNode(
+                                        node, manifest, diskIndex, targetEpoch, state.address()));
     }
 
     public List<Timing> run() {
@@ -122,7 +124,9 @@ public final class MigrationSource {
         return new SyncProgressTracker(
                 SyncStage.MIGRATION,
                 settings.pairs().stallTimeout(),
-                context.withProgressListener((stage, percent) -> context.reportProgress(stage, fromPercent + percent * (toPercent - fromPercent) / 100)),
+                context.withProgressListener((stage, percent) ->
+                        context.reportProgress(
+                                stage, fromPercent + percent * (toPercent - fromPercent) / 100)),
                 toPercent < 100 ? memoryBytes : 0);
     }
 }

@@ -1,8 +1,5 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.Takeover;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
@@ -13,6 +10,9 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -57,6 +57,7 @@ public final class MigrationTarget {
     /**
      * Resumes the guest after the cluster has committed the migration. This method can be retried
      * after a failure.
+     *
      * @param unblockOutput unblocks the guest's network output
      */
     public List<Timing> finish(Await.Step unblockOutput) throws IOException {
@@ -100,16 +101,25 @@ public final class MigrationTarget {
         var nodes = qmp.nodes().keySet();
         var placeholderDisks =
                 DiskFiles.openedAfterMigrationIndexes(spec).stream()
-                        .filter(diskIndex -> nodes.contains(PairCommand.placeholderNodeName(diskIndex, epoch)))
+                        .filter(diskIndex ->
+                                nodes.contains(PairCommand.placeholderNodeName(diskIndex, epoch)))
                         .toList();
         if (placeholderDisks.isEmpty()) {
             return;
         }
         var storage = new StorageDaemon(settings, replica.storageQmp());
         var unopenedDisks =
-                placeholderDisks.stream().filter(diskIndex -> !nodes.contains(QemuCommand.localCopyName(diskIndex, epoch))).toList();
+                placeholderDisks.stream()
+                        .filter(diskIndex ->
+                                !nodes.contains(QemuCommand.localCopyName(diskIndex, epoch)))
+                        .toList();
         storage.serveWhenUnlocked(
-                replica.runRight(), spec, new DiskFiles(settings), unopenedDisks, DISK_LOCK_TIMEOUT, () -> {});
+                replica.runRight(),
+                spec,
+                new DiskFiles(settings),
+                unopenedDisks,
+                DISK_LOCK_TIMEOUT,
+                () -> {});
         storage.handOverToQemu(replica.runRight(), spec, unopenedDisks);
         for (var diskIndex : placeholderDisks) {
             var localNode = QemuCommand.localCopyName(diskIndex, epoch);

@@ -1,10 +1,10 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;

@@ -52,7 +52,8 @@ public final class ChecksumExchangeFile implements AutoCloseable {
     }
 
     private static int totalBlocks(long diskSize) {
-        return HEADER_BLOCKS + (DiskChecksums.totalHashBytes(diskSize) + BLOCK_BYTES - 1) / BLOCK_BYTES;
+        return HEADER_BLOCKS
+                + (DiskChecksums.totalHashBytes(diskSize) + BLOCK_BYTES - 1) / BLOCK_BYTES;
     }
 
     /** Returns the current request ID, or 0 if there is no request. */
@@ -81,7 +82,8 @@ public final class ChecksumExchangeFile implements AutoCloseable {
         writeHeader(requestId, checksums.diskSize(), 0, 0, false);
     }
 
-    private void writeHeader(long requestId, long diskSize, long doneBytes, long totalBytes, boolean isQueued)
+    private void writeHeader(
+            long requestId, long diskSize, long doneBytes, long totalBytes, boolean isQueued)
             throws IOException {
         write(
                 ByteBuffer.allocate(8 * Long.BYTES)
@@ -138,7 +140,9 @@ public final class ChecksumExchangeFile implements AutoCloseable {
          * Throws unless this is the response to the given request, for a disk of the given size.
          */
         void requireMatch(long expectedId, long size) throws IOException {
-            if (requestId != expectedId || diskSize != size || chunkSize != DiskChecksums.chunkSize(size)) {
+            if (requestId != expectedId
+                    || diskSize != size
+                    || chunkSize != DiskChecksums.chunkSize(size)) {
                 throw new IOException(
                         "expected checksums for a disk of %d bytes, but got %s"
                                 .formatted(size, this));

@@ -1,9 +1,9 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.replication.PairQmp;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.replication.PairQmp;
 
 /**
  * Checks that a backup job's copy-before-write snapshot is intact. The job copies each block before
@@ -21,6 +21,7 @@ final class CopyBeforeWriteProbe {
 
     /**
      * Creates a probe for one job.
+     *
      * @param filterNode the job's copy-before-write node, which exists until the job is finalized
      */
     CopyBeforeWriteProbe(PairQmp qmp, String filterNode) {

@@ -27,7 +27,8 @@ final class DiskAllocation {
         long size = diskFile.toFile().length();
         long chunkSize = DiskChecksums.chunkSize(size);
         try {
-            return new DiskAllocation(chunkSize, SparseFile.dataChunks(diskFile, chunkSize, checkAborted));
+            return new DiskAllocation(
+                    chunkSize, SparseFile.dataChunks(diskFile, chunkSize, checkAborted));
         } catch (IOException e) {
             var allChunks = new BitSet();
             allChunks.set(0, Math.toIntExact(Math.ceilDiv(size, chunkSize)));

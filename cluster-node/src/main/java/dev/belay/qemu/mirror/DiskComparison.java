@@ -1,16 +1,16 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.SyncProgressTracker;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
@@ -74,14 +74,21 @@ public final class DiskComparison {
             }
             diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmap));
             // Copying the differences accounts for the other 50% of the progress.
-            checksums.findDifferences(progress, 50, checkAborted)
-                    .forEach((diskIndex, chunks) -> markDirty(diskIndex, localNodeName(diskIndex), chunks, checkAborted));
-            log.info("{} has compared its disks with those on {}", manifest.runRight(), peerAddress.host());
+            checksums
+                    .findDifferences(progress, 50, checkAborted)
+                    .forEach((diskIndex, chunks) ->
+                            markDirty(diskIndex, localNodeName(diskIndex), chunks, checkAborted));
+            log.info(
+                    "{} has compared its disks with those on {}",
+                    manifest.runRight(),
+                    peerAddress.host());
             return true;
         } catch (IOException | RuntimeException e) {
             checkAborted.run();
             log.warn(
-                    "{}: disk comparison failed; falling back to a full sync", manifest.runRight(), e);
+                    "{}: disk comparison failed; falling back to a full sync",
+                    manifest.runRight(),
+                    e);
             return false;
         }
     }
@@ -92,7 +99,9 @@ public final class DiskComparison {
      */
     private boolean writesToLocalCopy(int diskIndex) {
         return manifest.spec().disks().get(diskIndex).kind() == DiskKind.MIRRORED
-                && qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(localNodeName(diskIndex));
+                && qmp.nodes()
+                        .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
+                        .containsValue(localNodeName(diskIndex));
     }
 
     private String localNodeName(int diskIndex) {
@@ -128,7 +137,9 @@ public final class DiskComparison {
             long markedBytes = qmp.dirtyBytes(scratch).getOrDefault(bitmap, 0L);
             if (markedBytes < expectedBytes) {
                 throw new HypervisorException(
-                        "QEMU marked only %d of %d bytes as dirty".formatted(markedBytes, expectedBytes), true);
+                        "QEMU marked only %d of %d bytes as dirty"
+                                .formatted(markedBytes, expectedBytes),
+                        true);
             }
             qmp.mergeBitmaps(scratch, List.of(bitmap), node, bitmap);
         } finally {

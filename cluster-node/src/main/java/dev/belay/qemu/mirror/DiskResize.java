@@ -1,16 +1,16 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.replication.PairQmp;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -45,11 +45,16 @@ public final class DiskResize {
         var oldSpec = replica.manifest().spec();
         var indexesToGrow =
                 IntStream.range(0, oldSpec.disks().size())
-                        .filter(diskIndex -> desiredDisks.get(diskIndex).sizeMiB() > oldSpec.disks().get(diskIndex).sizeMiB())
+                        .filter(diskIndex ->
+                                desiredDisks.get(diskIndex).sizeMiB()
+                                        > oldSpec.disks().get(diskIndex).sizeMiB())
                         .boxed()
                         .toList();
         var disks = new ArrayList<>(oldSpec.disks());
-        indexesToGrow.forEach(diskIndex -> disks.set(diskIndex, disks.get(diskIndex).withSizeMiB(desiredDisks.get(diskIndex).sizeMiB())));
+        indexesToGrow.forEach(diskIndex ->
+                disks.set(
+                        diskIndex,
+                        disks.get(diskIndex).withSizeMiB(desiredDisks.get(diskIndex).sizeMiB())));
         var spec = oldSpec.withDisks(disks);
         new DiskCopyFiles(settings).growDisks(spec);
         indexesToGrow.forEach(diskIndex -> grow(spec, diskIndex));
@@ -62,10 +67,14 @@ public final class DiskResize {
         var localNode = QemuCommand.localCopyName(diskIndex, runRight.epoch());
         var temporaryNode = "resize" + diskIndex + "." + runRight.epoch();
         int port = replica.manifest().nbdPort();
-        if (isBackedBy(diskIndex, localNode) && qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
+        if (isBackedBy(diskIndex, localNode)
+                && qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
             removeTemporaryNode(temporaryNode);
-            daemon.addUnlockedExport(temporaryNode, disk, files.file(spec.name(), disk, runRight.epoch()));
-            qmp.run("blockdev-add", QemuCommand.nbdNode(temporaryNode, settings.nbdAddress(), port, temporaryNode));
+            daemon.addUnlockedExport(
+                    temporaryNode, disk, files.file(spec.name(), disk, runRight.epoch()));
+            qmp.run(
+                    "blockdev-add",
+                    QemuCommand.nbdNode(temporaryNode, settings.nbdAddress(), port, temporaryNode));
             qmp.reopen(diskIndex, temporaryNode);
         }
         if (isBackedBy(diskIndex, temporaryNode)) {
@@ -73,11 +82,15 @@ public final class DiskResize {
             daemon.removeExport(
                     QemuCommand.exportName(spec, diskIndex, runRight.epoch()),
                     List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
-            daemon.serveWhenUnlocked(runRight, spec, files, List.of(diskIndex), settings.timeout(), () -> {});
-            qmp.run("blockdev-add", QemuCommand.localCopyNode(settings, runRight.epoch(), spec, diskIndex, port));
+            daemon.serveWhenUnlocked(
+                    runRight, spec, files, List.of(diskIndex), settings.timeout(), () -> {});
+            qmp.run(
+                    "blockdev-add",
+                    QemuCommand.localCopyNode(settings, runRight.epoch(), spec, diskIndex, port));
             qmp.reopen(diskIndex, localNode);
         }
-        if (!isBackedBy(diskIndex, localNode) || qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
+        if (!isBackedBy(diskIndex, localNode)
+                || qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
             throw new HypervisorException(
                     "Disk '%s' is still being switched over.".formatted(disk.name()), false);
         }
@@ -91,7 +104,9 @@ public final class DiskResize {
     }
 
     private boolean isBackedBy(int diskIndex, String node) {
-        return qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(node);
+        return qmp.nodes()
+                .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
+                .containsValue(node);
     }
 
     private void removeTemporaryNode(String temporaryNode) {

@@ -1,24 +1,24 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.replication.FlushCounter;
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.SyncProgressTracker;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.FlushCounter;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairQmp.Command;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
@@ -78,8 +78,9 @@ public final class DiskSyncJobs {
 
     /**
      * Creates an instance without starting any job.
+     *
      * @param targetNodeName maps a disk index to the name of the node that receives the copy.
-     * {@link #finish} does not delete that node.
+     *     {@link #finish} does not delete that node.
      */
     public DiskSyncJobs(
             QemuSettings settings,
@@ -101,30 +102,44 @@ public final class DiskSyncJobs {
 
     /**
      * Adds the required block nodes and starts the jobs.
+     *
      * @param peerAddress the location of the peer's disks, and the epoch of their contents if known
      */
-    public void start(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
+    public void start(
+            PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         PeerReachability.check(peerAddress);
         // A partial resync relies on copy-before-write. Before QEMU 10.1, the guest's write fails
         // if the old block cannot be copied to the peer.
-        boolean canResyncPartially = qmp.isVersionAtLeast(10, 1) && CopyBeforeWriteProbe.isSupported(qmp);
+        boolean canResyncPartially =
+                qmp.isVersionAtLeast(10, 1) && CopyBeforeWriteProbe.isSupported(qmp);
         var files =
-                ReplicaFiles.of(settings.runDir(), manifest.runRight().vm(), manifest.runRight().epoch());
+                ReplicaFiles.of(
+                        settings.runDir(), manifest.runRight().vm(), manifest.runRight().epoch());
         resyncBitmap =
-                peerAddress.baseEpoch()
-                        .filter(base -> canResyncPartially && existsOnAllDisks(PairCommand.missedWritesBitmapName(base)))
+                peerAddress
+                        .baseEpoch()
                         .filter(base ->
-                                diskIndexes.isEmpty() || new FlushCounter(files, base).peerHasAllFlushedWrites(peerAddress))
+                                canResyncPartially
+                                        && existsOnAllDisks(
+                                                PairCommand.missedWritesBitmapName(base)))
+                        .filter(base ->
+                                diskIndexes.isEmpty()
+                                        || new FlushCounter(files, base)
+                                                .peerHasAllFlushedWrites(peerAddress))
                         .map(PairCommand::missedWritesBitmapName);
         long toRead = localNodeNames().mapToLong(this::bytesToRead).sum();
         if (BulkQueue.isLarge(toRead, BulkQueue.Urgency.RESYNC)) {
-            new PeerChecksumClient(settings, manifest, peerAddress).awaitAdmission(progress, checkAborted);
+            new PeerChecksumClient(settings, manifest, peerAddress)
+                    .awaitAdmission(progress, checkAborted);
             progress.awaitAdmission(checkAborted);
             PeerReachability.check(peerAddress);
         }
         if (resyncBitmap.isEmpty() && canResyncPartially) {
             wasCompared = comparison.run(peerAddress, progress, checkAborted);
-            resyncBitmap = wasCompared ? Optional.of(PairCommand.diffBitmapName(peerEpoch)) : Optional.empty();
+            resyncBitmap =
+                    wasCompared
+                            ? Optional.of(PairCommand.diffBitmapName(peerEpoch))
+                            : Optional.empty();
             // The comparison may have taken a long time.
             PeerReachability.check(peerAddress);
         }
@@ -135,14 +150,19 @@ public final class DiskSyncJobs {
         resyncingDisks =
                 diskIndexes.stream()
                         .filter(diskIndex ->
-                                resyncBitmap.isPresent() && !manifest.spec().disks().get(diskIndex).isInternal())
+                                resyncBitmap.isPresent()
+                                        && !manifest.spec().disks().get(diskIndex).isInternal())
                         .toList();
         for (var diskIndex : diskIndexes) {
             checkAborted.run();
             if (peerAddress.purpose() != PairPurpose.MIGRATION) {
-                qmp.run("blockdev-add", PairCommand.localNode(settings, manifest, diskIndex, peerEpoch));
+                qmp.run(
+                        "blockdev-add",
+                        PairCommand.localNode(settings, manifest, diskIndex, peerEpoch));
             }
-            qmp.run("blockdev-add", targetNodeFactory.create(diskIndex, targetNodeName.apply(diskIndex)));
+            qmp.run(
+                    "blockdev-add",
+                    targetNodeFactory.create(diskIndex, targetNodeName.apply(diskIndex)));
             var localSize = qmp.size(QemuCommand.topNodeName(diskIndex));
             var peerSize = qmp.size(targetNodeName.apply(diskIndex));
             if (localSize != peerSize) {
@@ -168,17 +188,22 @@ public final class DiskSyncJobs {
                                 checkAborted));
             }
             startMirrorJob(diskIndex);
-            resyncBitmap.filter(_ -> resyncingDisks.contains(diskIndex)).ifPresent(bitmap -> startResyncJob(diskIndex, bitmap));
+            resyncBitmap
+                    .filter(_ -> resyncingDisks.contains(diskIndex))
+                    .ifPresent(bitmap -> startResyncJob(diskIndex, bitmap));
         }
     }
 
     private long bytesToRead(String localNode) {
-        return resyncBitmap.map(bitmap -> qmp.dirtyBytes(localNode).getOrDefault(bitmap, 0L))
+        return resyncBitmap
+                .map(bitmap -> qmp.dirtyBytes(localNode).getOrDefault(bitmap, 0L))
                 .orElseGet(() -> qmp.size(localNode));
     }
 
     private Stream<String> localNodeNames() {
-        return diskIndexes.stream().map(diskIndex -> QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()));
+        return diskIndexes.stream()
+                .map(diskIndex ->
+                        QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()));
     }
 
     private boolean existsOnAllDisks(String bitmap) {
@@ -209,12 +234,17 @@ public final class DiskSyncJobs {
      * never cleared, so an aborted resync loses no information.
      */
     private void startResyncJob(int diskIndex, String bitmap) {
-        qmp.run("blockdev-add", targetNodeFactory.create(diskIndex, PairCommand.resyncNodeName(diskIndex, peerEpoch)));
+        qmp.run(
+                "blockdev-add",
+                targetNodeFactory.create(
+                        diskIndex, PairCommand.resyncNodeName(diskIndex, peerEpoch)));
         qmp.run(
                 "blockdev-backup",
                 QmpClient.arguments()
                         .put("job-id", PairCommand.resyncJobId(diskIndex, peerEpoch))
-                        .put("device", QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()))
+                        .put(
+                                "device",
+                                QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()))
                         .put("target", PairCommand.resyncNodeName(diskIndex, peerEpoch))
                         .put("sync", "bitmap")
                         .put("bitmap", bitmap)
@@ -222,7 +252,9 @@ public final class DiskSyncJobs {
                         .put("on-target-error", "report")
                         // Otherwise a target failure would fail the guest's write.
                         .put("on-cbw-error", "break-snapshot")
-                        .put("filter-node-name", PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch))
+                        .put(
+                                "filter-node-name",
+                                PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch))
                         // Keep the job until the copy has been confirmed as complete.
                         .put("auto-finalize", false)
                         .put("auto-dismiss", false));
@@ -230,6 +262,7 @@ public final class DiskSyncJobs {
 
     /**
      * Waits until the existing data has been copied and every new write reaches both servers.
+     *
      * @return a user-facing summary of the work done
      */
     public String awaitReady(SyncProgressTracker progress, Runnable checkAborted) {
@@ -250,18 +283,25 @@ public final class DiskSyncJobs {
             if (status.isScanningForHoles && probe.hasResponded()) {
                 progress.resetStallTimer();
             }
-            progress.recordProgress(status.position, status.copiedBytes, status.totalBytes - status.copiedBytes);
+            progress.recordProgress(
+                    status.position, status.copiedBytes, status.totalBytes - status.copiedBytes);
             Await.sleepMillis(POLL_MILLIS);
         }
     }
 
     /**
      * The combined progress of the jobs.
+     *
      * @param position the sum of the jobs' byte offsets, including holes
      * @param isScanningForHoles whether a job is still scanning its disk for holes. QEMU reports no
-     * progress during that scan.
+     *     progress during that scan.
      */
-    public record SyncStatus(long position, long copiedBytes, long totalBytes, boolean ready, boolean isScanningForHoles) {
+    public record SyncStatus(
+            long position,
+            long copiedBytes,
+            long totalBytes,
+            boolean ready,
+            boolean isScanningForHoles) {
         int percent() {
             return SyncProgressTracker.percent(copiedBytes, totalBytes);
         }
@@ -286,9 +326,16 @@ public final class DiskSyncJobs {
         var readyCount = 0;
         var isScanningForHoles = false;
         for (var diskIndex : diskIndexes) {
-            var mirrorJob = requireActive(jobs.get(PairCommand.mirrorJobId(diskIndex, peerEpoch)), diskIndex);
+            var mirrorJob =
+                    requireActive(
+                            jobs.get(PairCommand.mirrorJobId(diskIndex, peerEpoch)), diskIndex);
             boolean isResyncing = resyncingDisks.contains(diskIndex);
-            var job = isResyncing ? requireNoError(jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)), diskIndex) : mirrorJob;
+            var job =
+                    isResyncing
+                            ? requireNoError(
+                                    jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)),
+                                    diskIndex)
+                            : mirrorJob;
             long offset = job.path("offset").asLong();
             var allocation = allocationByDisk.get(diskIndex);
             position += offset;
@@ -301,7 +348,12 @@ public final class DiskSyncJobs {
             var resyncDone = !isResyncing || job.path("status").asText().equals("pending");
             readyCount += resyncDone && mirrorJob.path("status").asText().equals("ready") ? 1 : 0;
         }
-        return new SyncStatus(position, copiedBytes, totalBytes, readyCount == diskIndexes.size(), isScanningForHoles);
+        return new SyncStatus(
+                position,
+                copiedBytes,
+                totalBytes,
+                readyCount == diskIndexes.size(),
+                isScanningForHoles);
     }
 
     private void finishResyncJobs() {
@@ -310,9 +362,12 @@ public final class DiskSyncJobs {
             return;
         }
         for (var diskIndex : resyncedDisks) {
-            if (!new CopyBeforeWriteProbe(qmp, PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch)).isSnapshotIntact()) {
+            if (!new CopyBeforeWriteProbe(
+                            qmp, PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch))
+                    .isSnapshotIntact()) {
                 throw syncFailure(
-                        diskIndex, "the other server failed to store a block that had to be preserved");
+                        diskIndex,
+                        "the other server failed to store a block that had to be preserved");
             }
             qmp.run("job-finalize", resyncJobArguments(diskIndex));
         }
@@ -321,7 +376,8 @@ public final class DiskSyncJobs {
                         JOB_END_TIMEOUT,
                         () -> {
                             var jobs = qmp.jobs();
-                            return resyncedDisks.stream().allMatch(diskIndex -> isResyncConcluded(jobs, diskIndex));
+                            return resyncedDisks.stream()
+                                    .allMatch(diskIndex -> isResyncConcluded(jobs, diskIndex));
                         });
         if (!ended) {
             throw syncFailure(resyncedDisks.getFirst(), "timed out waiting for the job to finish");
@@ -338,7 +394,8 @@ public final class DiskSyncJobs {
     }
 
     private boolean isResyncConcluded(Map<String, JsonNode> jobs, int diskIndex) {
-        return isConcluded(requireNoError(jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)), diskIndex));
+        return isConcluded(
+                requireNoError(jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)), diskIndex));
     }
 
     private static JsonNode requireActive(@Nullable JsonNode job, int diskIndex) {
@@ -371,7 +428,8 @@ public final class DiskSyncJobs {
     }
 
     private static HypervisorException syncFailure(int diskIndex, String reason) {
-        return new HypervisorException("the sync of disk " + diskIndex + " failed: " + reason, true);
+        return new HypervisorException(
+                "the sync of disk " + diskIndex + " failed: " + reason, true);
     }
 
     private static boolean isConcluded(JsonNode job) {
@@ -404,13 +462,16 @@ public final class DiskSyncJobs {
                         JOB_END_TIMEOUT,
                         () -> {
                             jobs.set(qmp.jobs());
-                            return diskIndexes.stream().allMatch(diskIndex -> hasEnded(findMirrorJob(jobs.get(), diskIndex)));
+                            return diskIndexes.stream()
+                                    .allMatch(diskIndex ->
+                                            hasEnded(findMirrorJob(jobs.get(), diskIndex)));
                         });
         for (var diskIndex : diskIndexes) {
             var error = error(findMirrorJob(jobs.get(), diskIndex));
             if (!ended || !error.isEmpty()) {
                 throw new HypervisorException(
-                        "the sync of disk " + diskIndex + " did not finish cleanly: " + error, true);
+                        "the sync of disk " + diskIndex + " did not finish cleanly: " + error,
+                        true);
             }
         }
         qmp.runAll(mirrorJobCommands("job-dismiss", "id"));

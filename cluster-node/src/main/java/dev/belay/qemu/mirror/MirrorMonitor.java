@@ -2,8 +2,8 @@ package dev.belay.qemu.mirror;
 
 import dev.belay.cluster.liveness.ConnectErrors;
 import dev.belay.model.PairAddress;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -44,12 +44,17 @@ public final class MirrorMonitor {
 
     /**
      * Creates a monitor.
+     *
      * @param timeout how long the daemon may be unresponsive
      * @param hasQuorumContactSince tests whether this server has reached the quorum after the given
-     * {@code System.nanoTime} value
+     *     {@code System.nanoTime} value
      * @param isOnlyCopy whether the mirror holds the guest's only valid disks
      */
-    public MirrorMonitor(PairAddress mirrorAddress, Duration timeout, LongPredicate hasQuorumContactSince, boolean isOnlyCopy) {
+    public MirrorMonitor(
+            PairAddress mirrorAddress,
+            Duration timeout,
+            LongPredicate hasQuorumContactSince,
+            boolean isOnlyCopy) {
         this.mirrorAddress = mirrorAddress;
         this.timeout = timeout;
         this.hasQuorumContactSince = hasQuorumContactSince;
@@ -74,7 +79,8 @@ public final class MirrorMonitor {
                 }
                 if (ConnectErrors.isRefused(e)) {
                     reason = Optional.of("its storage daemon is refusing connections");
-                } else if (failures >= maxFailures && hasQuorumContactSince.test(firstFailureNanos)) {
+                } else if (failures >= maxFailures
+                        && hasQuorumContactSince.test(firstFailureNanos)) {
                     reason =
                             Optional.of(
                                     "its storage daemon has not responded for %d ms (%s)"
@@ -95,7 +101,9 @@ public final class MirrorMonitor {
 
     private void awaitGreeting() throws IOException {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(mirrorAddress.host(), mirrorAddress.nbdPort()), probeTimeoutMillis);
+            socket.connect(
+                    new InetSocketAddress(mirrorAddress.host(), mirrorAddress.nbdPort()),
+                    probeTimeoutMillis);
             socket.setSoTimeout(probeTimeoutMillis);
             if (socket.getInputStream().read() < 0) {
                 throw new IOException("connection closed");

@@ -1,14 +1,14 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.ChunkSet;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.DiskChecksums;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.qemu.runtime.Manifest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,6 +30,7 @@ public final class PeerChecksumClient {
     private final Manifest manifest;
     private final PairAddress peerAddress;
     private final List<Integer> diskIndexes;
+
     /** A random ID, whose lowest bit is set if the peer does not support the fast hash. */
     private long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
 
@@ -87,9 +88,11 @@ public final class PeerChecksumClient {
 
     /**
      * Returns the chunks whose checksums differ, by disk index.
+     *
      * @param endPercent the progress percentage to report on completion
      */
-    public Map<Integer, ChunkSet> findDifferences(SyncProgressTracker progress, int endPercent, Runnable checkAborted)
+    public Map<Integer, ChunkSet> findDifferences(
+            SyncProgressTracker progress, int endPercent, Runnable checkAborted)
             throws IOException {
         var chunksByDisk = new TreeMap<Integer, ChunkSet>();
         for (var diskIndex : diskIndexes) {
@@ -101,14 +104,16 @@ public final class PeerChecksumClient {
                         progress.reportPercent((int) (endPercent * disksDone / diskIndexes.size()));
                         progress.recordProgress(DiskChecksums.activityCount(), done, total - done);
                     };
-            try (var localChecksums = DiskChecksums.of(file(diskIndex), requestId, progressListener);
+            try (var localChecksums =
+                            DiskChecksums.of(file(diskIndex), requestId, progressListener);
                     var peer = open(diskIndex)) {
                 awaitResponse(peer, progress, checkAborted);
                 chunksByDisk.put(
                         diskIndex,
                         localChecksums.differingChunks((offset, length) -> {
                             checkAborted.run();
-                            return peer.read((long) ChecksumExchangeFile.CHECKSUMS_OFFSET + offset, length);
+                            return peer.read(
+                                    (long) ChecksumExchangeFile.CHECKSUMS_OFFSET + offset, length);
                         }));
                 // Check this last, because the peer may have withdrawn its response in the
                 // meantime.
@@ -121,9 +126,14 @@ public final class PeerChecksumClient {
     private void awaitResponse(NbdClient peer, SyncProgressTracker progress, Runnable checkAborted)
             throws IOException {
         progress.resetStallTimer();
-        for (var header = readHeader(peer); header.requestId() != requestId; header = readHeader(peer)) {
+        for (var header = readHeader(peer);
+                header.requestId() != requestId;
+                header = readHeader(peer)) {
             checkAborted.run();
-            progress.recordProgress(header.activityCounter() + header.doneBytes(), header.doneBytes(), header.totalBytes() - header.doneBytes());
+            progress.recordProgress(
+                    header.activityCounter() + header.doneBytes(),
+                    header.doneBytes(),
+                    header.totalBytes() - header.doneBytes());
             Await.sleepMillis(POLL_MILLIS);
         }
     }
@@ -148,11 +158,16 @@ public final class PeerChecksumClient {
         }
     }
 
-    private static ChecksumExchangeFile.ResponseHeader readHeader(NbdClient peer) throws IOException {
-        return ChecksumExchangeFile.ResponseHeader.parse(peer.read(0, ChecksumExchangeFile.CHECKSUMS_OFFSET));
+    private static ChecksumExchangeFile.ResponseHeader readHeader(NbdClient peer)
+            throws IOException {
+        return ChecksumExchangeFile.ResponseHeader.parse(
+                peer.read(0, ChecksumExchangeFile.CHECKSUMS_OFFSET));
     }
 
     private NbdClient open(int diskIndex) throws IOException {
-        return NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), PairCommand.checksumExportName(diskIndex));
+        return NbdClient.open(
+                peerAddress.host(),
+                peerAddress.nbdPort(),
+                PairCommand.checksumExportName(diskIndex));
     }
 }

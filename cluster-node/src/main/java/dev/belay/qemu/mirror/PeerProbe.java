@@ -20,8 +20,9 @@ final class PeerProbe {
 
     /**
      * Creates a probe.
+     *
      * @param nbdNodeOptions supplies the disk's NBD address, in the format of QEMU's {@code
-     * blockdev-add}
+     *     blockdev-add}
      */
     PeerProbe(Supplier<JsonNode> nbdNodeOptions) {
         this.nbdNodeOptions = nbdNodeOptions;

@@ -19,7 +19,9 @@ final class PeerReachability {
     /** Throws if the peer's NBD port does not accept connections. This method blocks. */
     static void check(PairAddress peerAddress) {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(peerAddress.host(), peerAddress.nbdPort()), (int) CONNECT_TIMEOUT.toMillis());
+            socket.connect(
+                    new InetSocketAddress(peerAddress.host(), peerAddress.nbdPort()),
+                    (int) CONNECT_TIMEOUT.toMillis());
         } catch (IOException e) {
             throw new HypervisorException(
                     "the other server is unreachable at "

@@ -20,8 +20,10 @@ public final class ForwardRules {
     private static final Pattern TABLE = Pattern.compile("^table (ip|inet) (\\S+) \\{");
     private static final Pattern CHAIN = Pattern.compile("^\\s*chain (\\S+) \\{");
     private static final Pattern JUMP_TARGET = Pattern.compile("\\b(?:jump|goto) (\\S+)");
-    private static final Pattern INTERFACE_NAME = Pattern.compile("\\b[io]ifname (?:!= )?\"([^\"]+)\"");
-    private static final Pattern CONNTRACK_OR_ICMP = Pattern.compile("\\bct (state|status)\\b|\\bicmp");
+    private static final Pattern INTERFACE_NAME =
+            Pattern.compile("\\b[io]ifname (?:!= )?\"([^\"]+)\"");
+    private static final Pattern CONNTRACK_OR_ICMP =
+            Pattern.compile("\\bct (state|status)\\b|\\bicmp");
     private static final Pattern UNCONDITIONAL_DROP =
             Pattern.compile("^(counter packets \\d+ bytes \\d+ )?(drop|reject\\b.*)$");
 
@@ -34,6 +36,7 @@ public final class ForwardRules {
 
     /**
      * Returns the tables that block traffic between a VM and its clients.
+     *
      * @param ruleset the output of {@code nft list ruleset}
      * @param bridges the bridges that connect VMs to clients
      */
@@ -46,7 +49,10 @@ public final class ForwardRules {
             var chainMatcher = CHAIN.matcher(line);
             if (line.startsWith("table ")) {
                 var tableMatcher = TABLE.matcher(line);
-                tableName = tableMatcher.find() ? tableMatcher.group(1) + " " + tableMatcher.group(2) : "";
+                tableName =
+                        tableMatcher.find()
+                                ? tableMatcher.group(1) + " " + tableMatcher.group(2)
+                                : "";
                 table = new ForwardRules(bridges);
             } else if (line.startsWith("}")) {
                 if (!tableName.isEmpty() && table.blocksVmTraffic()) {
@@ -90,7 +96,10 @@ public final class ForwardRules {
             if (visitedChains.add(chain)) {
                 for (var rule : chains.getOrDefault(chain, List.of())) {
                     rules.add(rule);
-                    JUMP_TARGET.matcher(rule).results().forEach(match -> pendingChains.add(match.group(1)));
+                    JUMP_TARGET
+                            .matcher(rule)
+                            .results()
+                            .forEach(match -> pendingChains.add(match.group(1)));
                 }
             }
         }
@@ -98,17 +107,24 @@ public final class ForwardRules {
     }
 
     private boolean mayAcceptVmTraffic(String rule) {
-        if (isForwardHook(rule) || !rule.contains("accept") || CONNTRACK_OR_ICMP.matcher(rule).find()) {
+        if (isForwardHook(rule)
+                || !rule.contains("accept")
+                || CONNTRACK_OR_ICMP.matcher(rule).find()) {
             return false;
         }
-        var interfaceNames = INTERFACE_NAME.matcher(rule).results().map(match -> match.group(1)).toList();
+        var interfaceNames =
+                INTERFACE_NAME.matcher(rule).results().map(match -> match.group(1)).toList();
         return interfaceNames.isEmpty() || interfaceNames.stream().anyMatch(this::matchesBridge);
     }
 
     /** Returns whether a rule's interface name, which may end in a wildcard, matches a bridge. */
     private boolean matchesBridge(String interfacePattern) {
         return interfacePattern.endsWith("*")
-                ? bridges.stream().anyMatch(bridge -> bridge.startsWith(interfacePattern.substring(0, interfacePattern.length() - 1)))
+                ? bridges.stream()
+                        .anyMatch(bridge ->
+                                bridge.startsWith(
+                                        interfacePattern.substring(
+                                                0, interfacePattern.length() - 1)))
                 : bridges.contains(interfacePattern);
     }
 }

@@ -28,6 +28,7 @@ public final class GuestNics {
 
     /**
      * Reattaches detached NICs and checks the firewall. This method blocks briefly.
+     *
      * @param taps the taps, in NIC order
      * @return a user-facing description of any remaining problem
      */

@@ -36,6 +36,7 @@ public final class KernelIsolation implements NetworkIsolation {
 
     /**
      * Creates an instance without isolating the server yet.
+     *
      * @param peerHosts supplies the current host names or addresses of all other nodes
      */
     public KernelIsolation(Supplier<List<String>> peerHosts) {
@@ -130,7 +131,8 @@ public final class KernelIsolation implements NetworkIsolation {
                                 elements(peerAddresses, false, duration));
     }
 
-    private static String elements(List<InetAddress> peerAddresses, boolean ipv4, Duration duration) {
+    private static String elements(
+            List<InetAddress> peerAddresses, boolean ipv4, Duration duration) {
         var elements =
                 peerAddresses.stream()
                         .filter(address -> address instanceof Inet4Address == ipv4)

@@ -68,6 +68,7 @@ public final class LinkEditor implements AutoCloseable {
     /**
      * Creates a bridge that is down and has no IP addresses. The bridge floods all multicast,
      * because it has no information about group members.
+     *
      * @param mac the six-byte MAC address
      */
     public void createBridge(String name, byte[] mac, int mtu) throws IOException {
@@ -87,6 +88,7 @@ public final class LinkEditor implements AutoCloseable {
     /**
      * Creates a VXLAN tunnel that is down. No underlying device is specified, so the kernel handles
      * oversized packets by notifying the sender or fragmenting them.
+     *
      * @param id the 24-bit VXLAN ID, which must match at both ends
      * @param port the UDP port
      */
@@ -166,7 +168,9 @@ public final class LinkEditor implements AutoCloseable {
     }
 
     public void delete(Link link) throws IOException {
-        apply(linkMessage(RTM_DELLINK, 0, link.index(), link.name(), false), "remove " + link.name());
+        apply(
+                linkMessage(RTM_DELLINK, 0, link.index(), link.name(), false),
+                "remove " + link.name());
     }
 
     private ByteBuffer linkMessage(short type, int flags, int index, String name, boolean up) {

@@ -1,7 +1,7 @@
 package dev.belay.qemu.network;
 
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -28,8 +28,9 @@ public final class LinkMonitor implements AutoCloseable {
 
     /**
      * Starts monitoring.
+     *
      * @param threadFactory creates the thread that calls the listener; that thread's network
-     * namespace is monitored
+     *     namespace is monitored
      */
     public LinkMonitor(ThreadFactory threadFactory, Consumer<List<Link>> listener) {
         this.listener = listener;

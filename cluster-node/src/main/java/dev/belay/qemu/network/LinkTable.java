@@ -51,6 +51,7 @@ public final class LinkTable {
 
     /**
      * Returns the devices in the calling thread's network namespace.
+     *
      * @param timeout how long to wait for each reply from the kernel
      */
     public static List<Link> read(Duration timeout) throws IOException {
@@ -92,7 +93,8 @@ public final class LinkTable {
             var type = messages.getShort(start + 4);
             done |= type == NLMSG_DONE;
             if (type == RTM_NEWLINK || type == RTM_DELLINK) {
-                applyLinkMessage(type, slice(messages, start + Netlink.HEADER_BYTES, start + length));
+                applyLinkMessage(
+                        type, slice(messages, start + Netlink.HEADER_BYTES, start + length));
             }
             messages.position(Math.min(messages.limit(), start + Netlink.align(length)));
         }
@@ -113,15 +115,22 @@ public final class LinkTable {
         } else {
             boolean hasCarrier = (message.getInt(8) & IFF_LOWER_UP) != 0;
             links.put(
-                    index, parseLink(index, hasCarrier, parseAttributes(slice(message, LINK_HEADER_BYTES, message.limit()))));
+                    index,
+                    parseLink(
+                            index,
+                            hasCarrier,
+                            parseAttributes(slice(message, LINK_HEADER_BYTES, message.limit()))));
         }
     }
 
-    private static Link parseLink(int index, boolean hasCarrier, Map<Integer, ByteBuffer> attributes) {
+    private static Link parseLink(
+            int index, boolean hasCarrier, Map<Integer, ByteBuffer> attributes) {
         var info = nestedAttributes(attributes, IFLA_LINKINFO);
         var kind = stringAttribute(info, IFLA_INFO_KIND);
         var bridgeAttributes =
-                kind.equals("bridge") ? nestedAttributes(info, IFLA_INFO_DATA) : Map.<Integer, ByteBuffer>of();
+                kind.equals("bridge")
+                        ? nestedAttributes(info, IFLA_INFO_DATA)
+                        : Map.<Integer, ByteBuffer>of();
         return new Link(
                 index,
                 stringAttribute(attributes, IFLA_IFNAME),
@@ -136,7 +145,8 @@ public final class LinkTable {
                 intAttribute(bridgeAttributes, IFLA_BR_VLAN_FILTERING) != 0);
     }
 
-    private static Map<Integer, ByteBuffer> nestedAttributes(Map<Integer, ByteBuffer> attributes, int type) {
+    private static Map<Integer, ByteBuffer> nestedAttributes(
+            Map<Integer, ByteBuffer> attributes, int type) {
         var nested = attributes.get(type);
         return nested == null ? Map.of() : parseAttributes(nested);
     }

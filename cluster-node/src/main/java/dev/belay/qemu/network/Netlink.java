@@ -78,7 +78,9 @@ final class Netlink implements AutoCloseable {
                     throw new IOException("invalid netlink message length: " + length + " bytes");
                 }
                 // Replies with lower sequence numbers belong to abandoned requests.
-                if (type == NLMSG_ERROR && sequence - firstSequence >= 0 && sequence - lastSequence <= 0) {
+                if (type == NLMSG_ERROR
+                        && sequence - firstSequence >= 0
+                        && sequence - lastSequence <= 0) {
                     var error = -reply.getInt(start + HEADER_BYTES);
                     if (error != 0 || sequence == lastSequence) {
                         return error;

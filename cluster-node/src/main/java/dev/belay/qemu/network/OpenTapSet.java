@@ -72,7 +72,8 @@ final class OpenTapSet {
         return update(timeoutsMillis, false);
     }
 
-    private synchronized Optional<String> update(Map<String, Long> timeoutsMillis, boolean keepInSet) {
+    private synchronized Optional<String> update(
+            Map<String, Long> timeoutsMillis, boolean keepInSet) {
         var batch =
                 ByteBuffer.allocate(
                                 5 * HEADER_BYTES
@@ -81,10 +82,19 @@ final class OpenTapSet {
                         .order(ByteOrder.nativeOrder());
         putBatchMarker(batch, BATCH_BEGIN);
         var firstSequence = sequenceNumber;
-        putElementsMessage(batch, NEW_ELEMENT, Netlink.NLM_F_REQUEST | NLM_F_CREATE, timeoutsMillis);
-        putElementsMessage(batch, DELETE_ELEMENT, Netlink.NLM_F_REQUEST | (keepInSet ? 0 : Netlink.NLM_F_ACK), timeoutsMillis);
+        putElementsMessage(
+                batch, NEW_ELEMENT, Netlink.NLM_F_REQUEST | NLM_F_CREATE, timeoutsMillis);
+        putElementsMessage(
+                batch,
+                DELETE_ELEMENT,
+                Netlink.NLM_F_REQUEST | (keepInSet ? 0 : Netlink.NLM_F_ACK),
+                timeoutsMillis);
         if (keepInSet) {
-            putElementsMessage(batch, NEW_ELEMENT, Netlink.NLM_F_REQUEST | NLM_F_CREATE | Netlink.NLM_F_ACK, timeoutsMillis);
+            putElementsMessage(
+                    batch,
+                    NEW_ELEMENT,
+                    Netlink.NLM_F_REQUEST | NLM_F_CREATE | Netlink.NLM_F_ACK,
+                    timeoutsMillis);
         }
         return commit(batch, firstSequence);
     }
@@ -117,7 +127,9 @@ final class OpenTapSet {
         putBatchMarker(batch, BATCH_END);
         try {
             var socket =
-                    netlink == null ? Netlink.open(Netlink.Subsystem.NETFILTER, REPLY_TIMEOUT) : netlink;
+                    netlink == null
+                            ? Netlink.open(Netlink.Subsystem.NETFILTER, REPLY_TIMEOUT)
+                            : netlink;
             netlink = socket;
             socket.send(batch.flip());
             var error = socket.awaitAck(firstSequence, lastSequence);
@@ -137,7 +149,8 @@ final class OpenTapSet {
         }
     }
 
-    private void putElementsMessage(ByteBuffer batch, short type, int flags, Map<String, Long> timeoutsMillis) {
+    private void putElementsMessage(
+            ByteBuffer batch, short type, int flags, Map<String, Long> timeoutsMillis) {
         var messageStart = putHeader(batch, type, flags, FAMILY_NETDEV, 0);
         putString(batch, LIST_TABLE, table);
         putString(batch, LIST_SET, setName);
@@ -170,7 +183,11 @@ final class OpenTapSet {
      */
     private int putHeader(ByteBuffer batch, short type, int flags, byte family, int resource) {
         var start = batch.position();
-        batch.putInt(HEADER_BYTES).putShort(type).putShort((short) flags).putInt(++sequenceNumber).putInt(0);
+        batch.putInt(HEADER_BYTES)
+                .putShort(type)
+                .putShort((short) flags)
+                .putInt(++sequenceNumber)
+                .putInt(0);
         batch.put(family).put((byte) 0);
         batch.order(ByteOrder.BIG_ENDIAN).putShort((short) resource).order(ByteOrder.nativeOrder());
         return start;

@@ -105,6 +105,7 @@ public final class PacketFilter {
 
     /**
      * Installs the filter on existing taps, which start out closed.
+     *
      * @param comparedOnly whether to drop traffic that COLO does not compare
      */
     public void install(Collection<String> taps, boolean comparedOnly) {
@@ -152,8 +153,9 @@ public final class PacketFilter {
         }
         lock.lock();
         try {
-            taps.forEach(
-                    tap -> deadlines.computeIfPresent(tap, (_, oldDeadline) -> deadlineUpdate.applyAsLong(oldDeadline)));
+            taps.forEach(tap ->
+                    deadlines.computeIfPresent(
+                            tap, (_, oldDeadline) -> deadlineUpdate.applyAsLong(oldDeadline)));
             openSet.remove(taps)
                     .ifPresent(
                             problem -> log.debug("Could not close the packet filter: {}", problem));
@@ -215,7 +217,10 @@ public final class PacketFilter {
      * immediately.
      */
     public void cancelCloseAtExit(Collection<String> taps) {
-        taps.stream().map(exitHooks::remove).filter(Objects::nonNull).forEach(PacketFilterExitHook::cancel);
+        taps.stream()
+                .map(exitHooks::remove)
+                .filter(Objects::nonNull)
+                .forEach(PacketFilterExitHook::cancel);
     }
 
     private boolean isOpen(String tap) {
@@ -240,7 +245,9 @@ public final class PacketFilter {
     public void unmute(Collection<String> taps) {
         taps.forEach(tap ->
                 deadlines.computeIfPresent(
-                        tap, (_, oldDeadline) -> oldDeadline == MUTED ? Long.valueOf(CLOSED) : oldDeadline));
+                        tap,
+                        (_, oldDeadline) ->
+                                oldDeadline == MUTED ? Long.valueOf(CLOSED) : oldDeadline));
     }
 
     /**
@@ -279,7 +286,8 @@ public final class PacketFilter {
             ipv6Rules.put(tap, rule);
             // The new rule takes effect only in compared-only mode. The mode of a reattached tap is
             // not recorded, but HOLD is used only in that mode.
-            if (previousRule == rule || !(isInstalled(tap, true) || previousRule == Ipv6Rule.HOLD)) {
+            if (previousRule == rule
+                    || !(isInstalled(tap, true) || previousRule == Ipv6Rule.HOLD)) {
                 return;
             }
             var result = runNft(chainCommands(List.of(tap)));
@@ -321,7 +329,10 @@ public final class PacketFilter {
         taps.forEach(tap ->
                 deadlines.computeIfPresent(
                         tap,
-                        (_, oldDeadline) -> oldDeadline == MUTED ? oldDeadline : Long.valueOf(Math.max(oldDeadline, deadline))));
+                        (_, oldDeadline) ->
+                                oldDeadline == MUTED
+                                        ? oldDeadline
+                                        : Long.valueOf(Math.max(oldDeadline, deadline))));
     }
 
     /**
@@ -398,7 +409,10 @@ public final class PacketFilter {
                     flush chain netdev %1$s %2$s
                     %3$sadd rule netdev %1$s %2$s iifname @open accept
                     """
-                            .formatted(table, tap, comparedOnly.test(tap) ? uncomparedTrafficRules(tap) : ""));
+                            .formatted(
+                                    table,
+                                    tap,
+                                    comparedOnly.test(tap) ? uncomparedTrafficRules(tap) : ""));
         }
         return lines.toString();
     }

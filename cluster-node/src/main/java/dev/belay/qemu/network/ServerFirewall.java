@@ -23,7 +23,8 @@ public final class ServerFirewall {
     private static final int REFRESH_INTERVAL_FACTOR = 100;
 
     private static final Duration NFT_TIMEOUT = Duration.ofSeconds(5);
-    private static final Path BRIDGE_NETFILTER_SYSCTL = Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
+    private static final Path BRIDGE_NETFILTER_SYSCTL =
+            Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
     private static final ServerFirewall INSTANCE = new ServerFirewall();
 
     private String rules = "";
@@ -70,8 +71,10 @@ public final class ServerFirewall {
             var result = listRuleset();
             rules = result.isSuccess() ? result.output() : "";
             blockingTablesByBridges.clear();
-            nextRefreshNanos = startNanos + REFRESH_INTERVAL_FACTOR * (System.nanoTime() - startNanos);
+            nextRefreshNanos =
+                    startNanos + REFRESH_INTERVAL_FACTOR * (System.nanoTime() - startNanos);
         }
-        return blockingTablesByBridges.computeIfAbsent(bridges, key -> ForwardRules.findBlockingTables(rules, key));
+        return blockingTablesByBridges.computeIfAbsent(
+                bridges, key -> ForwardRules.findBlockingTables(rules, key));
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.qemu.network;
 
-import dev.belay.os.Tool;
 import dev.belay.os.Await;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -57,8 +57,9 @@ public final class Taps {
 
     /**
      * Creates the taps like {@link #create(List)}.
+     *
      * @param forConfinedQemu whether a QEMU that runs as an unprivileged user must be able to open
-     * the taps
+     *     the taps
      */
     public static void create(List<String> taps, boolean forConfinedQemu) {
         if (taps.isEmpty()) {
@@ -71,7 +72,8 @@ public final class Taps {
                                 "tuntap add dev %1$s mode tap%3$s\nlink set dev %1$s address %2$s addrgenmode none\n"
                                         .formatted(
                                                 tap,
-                                                HexFormat.ofDelimiter(":").formatHex(macAddress(tap)),
+                                                HexFormat.ofDelimiter(":")
+                                                        .formatHex(macAddress(tap)),
                                                 forConfinedQemu
                                                         ? " group " + ConfinementSettings.GROUP_ID
                                                         : ""))
@@ -172,7 +174,8 @@ public final class Taps {
     }
 
     private static int readIntAttribute(String device, String attribute) throws IOException {
-        return Integer.parseInt(Files.readString(INTERFACES_DIR.resolve(device).resolve(attribute)).strip());
+        return Integer.parseInt(
+                Files.readString(INTERFACES_DIR.resolve(device).resolve(attribute)).strip());
     }
 
     /**

@@ -19,9 +19,9 @@ import java.util.Optional;
  *  tap (untagged) - private bridge - inner end (tagged) = outer end - br0 - physical NIC
  * </pre>
  *
- * <p>The outer end of the veth pair is named like a tap and replaces the tap in {@code br0}, so code
- * that moves taps between bridges needs no special handling for VLANs. The packet filter and QEMU
- * see only untagged frames. Methods may block briefly.
+ * <p>The outer end of the veth pair is named like a tap and replaces the tap in {@code br0}, so
+ * code that moves taps between bridges needs no special handling for VLANs. The packet filter and
+ * QEMU see only untagged frames. Methods may block briefly.
  */
 public final class VlanPort {
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
@@ -91,7 +91,8 @@ public final class VlanPort {
                                 outerEnd(tap),
                                 mtu(nic),
                                 BRIDGE_OPTIONS,
-                                HexFormat.ofDelimiter(":").formatHex(Taps.macAddress(outerEnd(tap)))));
+                                HexFormat.ofDelimiter(":")
+                                        .formatHex(Taps.macAddress(outerEnd(tap)))));
         run(
                 "bridge",
                 nic,
@@ -114,17 +115,22 @@ public final class VlanPort {
      */
     static void allowOnBridge(String tap, NicSpec nic) {
         if (nic.vlan().isPresent() && isVlanAware(nic.bridge())) {
-            run("bridge", nic, "vlan add dev %s vid %d\n".formatted(outerEnd(tap), nic.vlan().get()));
+            run(
+                    "bridge",
+                    nic,
+                    "vlan add dev %s vid %d\n".formatted(outerEnd(tap), nic.vlan().get()));
         }
     }
 
     static boolean isIntact(String tap) {
         return Taps.exists(outerEnd(tap))
-                && Files.exists(INTERFACES_DIR.resolve(privateBridge(tap)).resolve("brif").resolve(tap));
+                && Files.exists(
+                        INTERFACES_DIR.resolve(privateBridge(tap)).resolve("brif").resolve(tap));
     }
 
     private static boolean isVlanAware(String bridge) {
-        return readLines(INTERFACES_DIR.resolve(bridge).resolve("bridge/vlan_filtering")).contains("1");
+        return readLines(INTERFACES_DIR.resolve(bridge).resolve("bridge/vlan_filtering"))
+                .contains("1");
     }
 
     /** Returns why the NIC's VLAN would not work on this server. */
@@ -151,7 +157,10 @@ public final class VlanPort {
         if (!isSupported) {
             Taps.delete(List.of(PROBE_BRIDGE));
             isSupported =
-                    runBatch("ip", "link add name %1$s %2$s\nlink del %1$s\n".formatted(PROBE_BRIDGE, BRIDGE_OPTIONS))
+                    runBatch(
+                                    "ip",
+                                    "link add name %1$s %2$s\nlink del %1$s\n"
+                                            .formatted(PROBE_BRIDGE, BRIDGE_OPTIONS))
                             .isSuccess();
         }
         return isSupported;
@@ -171,7 +180,8 @@ public final class VlanPort {
         if (!result.isSuccess()) {
             throw new HypervisorException(
                     "Could not set up VLAN %d on bridge %s: %s"
-                            .formatted(nic.vlan().orElseThrow(), nic.bridge(), result.errorMessage()),
+                            .formatted(
+                                    nic.vlan().orElseThrow(), nic.bridge(), result.errorMessage()),
                     true);
         }
     }

@@ -1,15 +1,15 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.migration.MigrationCanceler;
-import dev.belay.qemu.migration.MigrationSource;
-import dev.belay.qemu.migration.ResumeGuard;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.PairState;
-import dev.belay.qemu.replication.SyncContext;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.migration.MigrationCanceler;
+import dev.belay.qemu.migration.MigrationSource;
+import dev.belay.qemu.migration.ResumeGuard;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.SyncContext;
 import dev.belay.replica.HypervisorException;
 import java.util.List;
 
@@ -46,10 +46,17 @@ public final class BorrowerMigration {
         if (isMigrated(qmp)) {
             return List.of();
         }
-        var targetState = new PairState(PairState.Stage.BORROWING, member.state().peer(), targetAddress);
+        var targetState =
+                new PairState(PairState.Stage.BORROWING, member.state().peer(), targetAddress);
         try {
             return new MigrationSource(
-                            settings, member.replica(), qmp, targetState, checkAborted, member::checkCoordinatorContact, context)
+                            settings,
+                            member.replica(),
+                            qmp,
+                            targetState,
+                            checkAborted,
+                            member::checkCoordinatorContact,
+                            context)
                     .run();
         } catch (RuntimeException e) {
             MigrationCanceler.cancelAndWait(qmp);
@@ -77,7 +84,8 @@ public final class BorrowerMigration {
         if (member.replica().manifest().spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromSource();
         }
-        qmp.setMigrationCapabilities(false, "return-path", "pause-before-switchover", "auto-converge");
+        qmp.setMigrationCapabilities(
+                false, "return-path", "pause-before-switchover", "auto-converge");
         if (!qmp.status().equals("running")) {
             qmp.tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
         }

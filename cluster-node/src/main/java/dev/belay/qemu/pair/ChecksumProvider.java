@@ -1,17 +1,17 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.mirror.ChecksumExchangeFile;
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.DiskChecksums;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.mirror.ChecksumExchangeFile;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncTicket;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
@@ -52,13 +52,15 @@ public final class ChecksumProvider {
      */
     private static final BulkQueue INCOMING_SYNCS = new BulkQueue();
 
-    private record OfferedDisk(Path diskFile, Path exchangePath, ChecksumExchangeFile exchangeFile, long size) {}
+    private record OfferedDisk(
+            Path diskFile, Path exchangePath, ChecksumExchangeFile exchangeFile, long size) {}
 
     private ChecksumProvider() {}
 
     /**
      * Starts an offer. Call this before the replica's address is sent to the primary. Empty copies
      * are not compared.
+     *
      * @param exporterQmp the QMP connection to the process that exports the disks
      */
     public static void offer(
@@ -86,7 +88,8 @@ public final class ChecksumProvider {
     }
 
     /** Starts an offer for a verification, unless an offer is already active. */
-    public static void offerForVerification(QemuSettings settings, PairMember member) throws IOException {
+    public static void offerForVerification(QemuSettings settings, PairMember member)
+            throws IOException {
         var replica = member.replica();
         // End any offer that is left from the initial sync. The previous node process may have
         // started it.
@@ -96,17 +99,23 @@ public final class ChecksumProvider {
         var diskIndexes = replica.manifest().spec().mirroredDiskIndexes();
         var firstExchangePath = replica.files().checksums(diskIndexes.getFirst());
         if (!Await.until(
-                settings.timeout(), () -> Files.exists(firstExchangePath) || !ACTIVE_OFFERS.contains(firstExchangePath))) {
+                settings.timeout(),
+                () ->
+                        Files.exists(firstExchangePath)
+                                || !ACTIVE_OFFERS.contains(firstExchangePath))) {
             throw new IOException("an earlier comparison is still running");
         }
         if (ACTIVE_OFFERS.contains(firstExchangePath)) {
             return;
         }
         endOffer(replica);
-        var exporterQmp = member.state().address().isMirror() ? replica.storageQmp() : member.qmp().client();
+        var exporterQmp =
+                member.state().address().isMirror() ? replica.storageQmp() : member.qmp().client();
         for (var diskIndex : diskIndexes) {
             new StorageDaemon(settings, exporterQmp)
-                    .removeExport(PairCommand.checksumExportName(diskIndex), List.of(PairCommand.checksumExportName(diskIndex)));
+                    .removeExport(
+                            PairCommand.checksumExportName(diskIndex),
+                            List.of(PairCommand.checksumExportName(diskIndex)));
         }
         startOffer(
                 settings,
@@ -136,7 +145,12 @@ public final class ChecksumProvider {
                 var exchangePath = replica.files().checksums(diskIndex);
                 // A size of zero disables the comparison, because the primary requires equal sizes.
                 long size = allowComparison ? Files.size(diskFile) : 0;
-                offeredDisks.add(new OfferedDisk(diskFile, exchangePath, ChecksumExchangeFile.create(exchangePath, size), size));
+                offeredDisks.add(
+                        new OfferedDisk(
+                                diskFile,
+                                exchangePath,
+                                ChecksumExchangeFile.create(exchangePath, size),
+                                size));
                 exporterQmp.exportFile(PairCommand.checksumExportName(diskIndex), exchangePath);
             }
             if (ticket.isPresent()) {
@@ -154,13 +168,15 @@ public final class ChecksumProvider {
                 .start(() -> serve(replica, offeredDisks, ticket));
     }
 
-    private static void awaitAdmission(SyncTicket ticket, OfferedDisk firstDisk) throws IOException {
+    private static void awaitAdmission(SyncTicket ticket, OfferedDisk firstDisk)
+            throws IOException {
         try {
             ticket.await(_ -> {
                 try {
                     // A primary that runs an older Belay version sends its request without waiting
                     // in the queue.
-                    if (!Files.exists(firstDisk.exchangePath) || firstDisk.exchangeFile.readRequestId() != 0) {
+                    if (!Files.exists(firstDisk.exchangePath)
+                            || firstDisk.exchangeFile.readRequestId() != 0) {
                         throw new CancellationException();
                     }
                     firstDisk.exchangeFile.writeQueued(firstDisk.size);
@@ -174,14 +190,18 @@ public final class ChecksumProvider {
         firstDisk.exchangeFile.writeProgress(firstDisk.size, 0, 0);
     }
 
-    private static void serve(Replica replica, List<OfferedDisk> offeredDisks, Optional<SyncTicket> ticket) {
+    private static void serve(
+            Replica replica, List<OfferedDisk> offeredDisks, Optional<SyncTicket> ticket) {
         var servedRequestIds = new long[offeredDisks.size()];
         boolean hasServedRequest = false;
         try {
             if (ticket.isPresent()) {
                 awaitAdmission(ticket.get(), offeredDisks.getFirst());
             }
-            while (Await.sleepMillis(hasServedRequest && servedRequestIds[0] == 0 ? IDLE_POLL_MILLIS : POLL_MILLIS)
+            while (Await.sleepMillis(
+                            hasServedRequest && servedRequestIds[0] == 0
+                                    ? IDLE_POLL_MILLIS
+                                    : POLL_MILLIS)
                     && Files.exists(offeredDisks.getFirst().exchangePath)) {
                 // Serve the disks in order, because the primary waits for them in order.
                 for (int diskIndex = 0; diskIndex < servedRequestIds.length; diskIndex++) {
@@ -209,7 +229,8 @@ public final class ChecksumProvider {
      * Computes and publishes a disk's checksums. Aborts if the offer ends or the request is
      * superseded. The first disk's exchange file always holds the current request ID.
      */
-    private static void respond(OfferedDisk disk, OfferedDisk firstDisk, long requestId) throws IOException {
+    private static void respond(OfferedDisk disk, OfferedDisk firstDisk, long requestId)
+            throws IOException {
         long size = Files.size(disk.diskFile);
         DiskChecksums.ProgressListener progressListener =
                 (done, total) -> {
@@ -222,7 +243,8 @@ public final class ChecksumProvider {
                 };
         try {
             progressListener.onProgress(0, 0);
-            try (var checksums = DiskChecksums.of(disk.diskFile, requestId, progressListener, true)) {
+            try (var checksums =
+                    DiskChecksums.of(disk.diskFile, requestId, progressListener, true)) {
                 disk.exchangeFile.writeResponse(requestId, checksums);
             }
         } catch (CancellationException _) {

@@ -1,16 +1,16 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.PairState;
-import dev.belay.qemu.replication.QuorumChildReplacer;
 import dev.belay.model.Epoch;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.QuorumChildReplacer;
+import dev.belay.qemu.runtime.Manifest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -94,15 +94,26 @@ final class DiskBorrowing {
 
     private void borrow(int diskIndex, Map<String, Map<String, String>> nodes) {
         var borrowedNode = PairCommand.borrowedNodeName(diskIndex, mirrorEpoch);
-        if (nodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(borrowedNode)) {
+        if (nodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
+                .containsValue(borrowedNode)) {
             return;
         }
         if (!nodes.containsKey(borrowedNode)) {
             qmp.run(
                     "blockdev-add",
-                    PairCommand.mirrorNode(borrowedNode, manifest, diskIndex, mirrorEpoch, member.state().address()));
+                    PairCommand.mirrorNode(
+                            borrowedNode,
+                            manifest,
+                            diskIndex,
+                            mirrorEpoch,
+                            member.state().address()));
         }
-        QuorumChildReplacer.replaceLostChild(qmp, diskIndex, mirrorEpoch, nodes, PairCommand.localNodeName(diskIndex, mirrorEpoch)::equals);
+        QuorumChildReplacer.replaceLostChild(
+                qmp,
+                diskIndex,
+                mirrorEpoch,
+                nodes,
+                PairCommand.localNodeName(diskIndex, mirrorEpoch)::equals);
         qmp.reopen(diskIndex, borrowedNode);
     }
 }

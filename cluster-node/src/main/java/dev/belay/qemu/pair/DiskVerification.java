@@ -1,12 +1,5 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.mirror.DiskComparison;
-import dev.belay.qemu.mirror.PeerChecksumClient;
-import dev.belay.qemu.replication.CopyTimeEstimator;
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.SyncContext;
-import dev.belay.qemu.replication.SyncProgressTracker;
-import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.decision.SyncStage;
 import dev.belay.job.ProgressStream;
 import dev.belay.qemu.disk.BulkQueue;
@@ -14,9 +7,16 @@ import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.mirror.DiskComparison;
+import dev.belay.qemu.mirror.PeerChecksumClient;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.CopyTimeEstimator;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.qemu.replication.SyncTicket;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -82,7 +82,10 @@ public final class DiskVerification {
                     new SyncProgressTracker(
                             SyncStage.MIRROR,
                             settings.pairs().stallTimeout(),
-                            new SyncContext((_, percentDone) -> percent.set(percentDone), estimator, ticket),
+                            new SyncContext(
+                                    (_, percentDone) -> percent.set(percentDone),
+                                    estimator,
+                                    ticket),
                             0));
         }
     }
@@ -92,7 +95,9 @@ public final class DiskVerification {
         var checksums = new PeerChecksumClient(settings, manifest, member.state().address());
         checksums.requestChecksums();
         try (Closeable _ = checksums::cancelRequest) {
-            suspectChunks = checksums.findDifferences(progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
+            suspectChunks =
+                    checksums.findDifferences(
+                            progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
         }
         var differingBytesByDisk = new LinkedHashMap<String, Long>();
         for (var disk : suspectChunks.entrySet()) {
@@ -107,7 +112,8 @@ public final class DiskVerification {
         return differingBytesByDisk;
     }
 
-    private long countDifferingBytes(int diskIndex, ChunkSet chunks, SyncProgressTracker progress) throws IOException {
+    private long countDifferingBytes(int diskIndex, ChunkSet chunks, SyncProgressTracker progress)
+            throws IOException {
         long totalBytes = chunks.ranges().mapToLong(DiskChecksums.Range::length).sum();
         long checkedBytes = 0;
         progress.resetStallTimer();
@@ -117,7 +123,8 @@ public final class DiskVerification {
                         NbdClient.open(
                                 settings.nbdAddress(),
                                 manifest.nbdPort(),
-                                QemuCommand.exportName(manifest.spec(), diskIndex, manifest.runRight().epoch()));
+                                QemuCommand.exportName(
+                                        manifest.spec(), diskIndex, manifest.runRight().epoch()));
                 var peer = member.openPeerDisk(diskIndex)) {
             for (var ranges = chunks.ranges().iterator(); ranges.hasNext(); ) {
                 var range = ranges.next();
@@ -163,7 +170,8 @@ public final class DiskVerification {
         var sectors = new BitSet();
         for (int offset = 0; offset < left.length; offset += SECTOR_BYTES) {
             int end = Math.min(left.length, offset + SECTOR_BYTES);
-            sectors.set(offset / SECTOR_BYTES, !Arrays.equals(left, offset, end, right, offset, end));
+            sectors.set(
+                    offset / SECTOR_BYTES, !Arrays.equals(left, offset, end, right, offset, end));
         }
         return sectors;
     }
@@ -191,7 +199,11 @@ public final class DiskVerification {
         var peerEpoch = member.state().peer().epoch();
         var comparison =
                 new DiskComparison(
-                        settings, manifest, member.qmp(), peerEpoch, manifest.spec().mirroredDiskIndexes());
+                        settings,
+                        manifest,
+                        member.qmp(),
+                        peerEpoch,
+                        manifest.spec().mirroredDiskIndexes());
         suspectChunks.forEach((diskIndex, chunks) -> {
             var quorum = PairCommand.quorumNodeName(diskIndex, peerEpoch);
             member.qmp().addBitmap(quorum, PairCommand.diffBitmapName(peerEpoch));

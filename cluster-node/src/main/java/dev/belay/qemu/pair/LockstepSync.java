@@ -1,14 +1,5 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.lockstep.ColoNicFilters;
-import dev.belay.qemu.lockstep.DirtyTrackingWorkaround;
-import dev.belay.qemu.lockstep.HeldIpv6;
-import dev.belay.qemu.migration.MemoryCopy;
-import dev.belay.qemu.mirror.DiskSyncJobs;
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.SyncContext;
-import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
@@ -17,8 +8,17 @@ import dev.belay.os.Await;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replication.PairQmp.Command;
+import dev.belay.qemu.lockstep.ColoNicFilters;
+import dev.belay.qemu.lockstep.DirtyTrackingWorkaround;
+import dev.belay.qemu.lockstep.HeldIpv6;
+import dev.belay.qemu.migration.MemoryCopy;
+import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairQmp.Command;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -50,7 +50,8 @@ public final class LockstepSync {
     private final Runnable checkAborted;
     private final SyncContext context;
 
-    public LockstepSync(QemuSettings settings, PairMember member, Runnable checkAborted, SyncContext context) {
+    public LockstepSync(
+            QemuSettings settings, PairMember member, Runnable checkAborted, SyncContext context) {
         var replica = member.replica();
         var state = member.state();
         this.heldIpv6 = member.heldIpv6();
@@ -59,7 +60,9 @@ public final class LockstepSync {
         this.qmp = member.qmp();
         this.peerAddress = state.address();
         this.secondaryEpoch = state.peer().epoch();
-        this.nicFilters = new ColoNicFilters(qmp, peerAddress, manifest.spec().nics().size(), replica.files());
+        this.nicFilters =
+                new ColoNicFilters(
+                        qmp, peerAddress, manifest.spec().nics().size(), replica.files());
         this.diskCount = manifest.spec().disks().size();
         this.memoryCopy = new MemoryCopy(qmp, peerAddress, "x-colo");
         this.dirtyTrackingWorkaround = new DirtyTrackingWorkaround(qmp);
@@ -102,7 +105,8 @@ public final class LockstepSync {
                         });
         if (!connected) {
             throw new HypervisorException(
-                    "the NIC filters cannot connect to the other server: " + nicFilters.disconnectedChardevs(),
+                    "the NIC filters cannot connect to the other server: "
+                            + nicFilters.disconnectedChardevs(),
                     true);
         }
     }
@@ -122,7 +126,9 @@ public final class LockstepSync {
                 QmpClient.arguments()
                         .put(
                                 "x-checkpoint-delay",
-                                settings.pairs().initialCheckpointDelay(manifest.spec()).toMillis()),
+                                settings.pairs()
+                                        .initialCheckpointDelay(manifest.spec())
+                                        .toMillis()),
                 progressFor(SyncStage.MEMORY, 0),
                 this::checkHealthy);
     }
@@ -133,9 +139,9 @@ public final class LockstepSync {
     }
 
     private SyncProgressTracker progressFor(SyncStage stage, long laterStageBytes) {
-        return new SyncProgressTracker(stage, settings.pairs().stallTimeout(), context, laterStageBytes);
+        return new SyncProgressTracker(
+                stage, settings.pairs().stallTimeout(), context, laterStageBytes);
     }
-
 
     /**
      * Switches to lockstep. The guest is paused, so it neither writes to its disks nor sends
@@ -180,11 +186,16 @@ public final class LockstepSync {
                 manifest.spec().disks().get(diskIndex).isTpm()
                         ? Stream.of(
                                 PairCommand.quorumNode(
-                                        diskIndex, secondaryEpoch, PairCommand.remoteNodeName(diskIndex, secondaryEpoch)))
+                                        diskIndex,
+                                        secondaryEpoch,
+                                        PairCommand.remoteNodeName(diskIndex, secondaryEpoch)))
                         : Stream.of(
                                 PairCommand.replicationNode(diskIndex, secondaryEpoch),
                                 PairCommand.quorumNode(
-                                        diskIndex, secondaryEpoch, PairCommand.replicationNodeName(diskIndex, secondaryEpoch)));
+                                        diskIndex,
+                                        secondaryEpoch,
+                                        PairCommand.replicationNodeName(
+                                                diskIndex, secondaryEpoch)));
         return Stream.of(
                         nodes.map(node -> new Command("blockdev-add", node)),
                         Stream.of(PairQmp.reopenCommand(diskIndex, quorum)),

@@ -1,18 +1,18 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.mirror.DiskSyncJobs;
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.SyncContext;
-import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.util.List;
 
@@ -60,12 +60,16 @@ public final class MirrorSync {
                         mirrorEpoch,
                         diskIndexes,
                         diskIndex -> PairCommand.initialSyncNodeName(diskIndex, mirrorEpoch),
-                        (diskIndex, node) -> PairCommand.mirrorNode(node, manifest, diskIndex, mirrorEpoch, peerAddress));
+                        (diskIndex, node) ->
+                                PairCommand.mirrorNode(
+                                        node, manifest, diskIndex, mirrorEpoch, peerAddress));
     }
 
     public List<Timing> run() {
         var laps = new LapTimer();
-        var progress = new SyncProgressTracker(SyncStage.MIRROR, settings.pairs().stallTimeout(), context, 0);
+        var progress =
+                new SyncProgressTracker(
+                        SyncStage.MIRROR, settings.pairs().stallTimeout(), context, 0);
         diskSync.start(peerAddress, progress, checkAborted);
         laps.lap(diskSync.awaitReady(progress, checkAborted));
         member.events().onReplicationStarting();
@@ -73,16 +77,30 @@ public final class MirrorSync {
         for (var diskIndex : diskIndexes) {
             qmp.run(
                     "blockdev-add",
-                    PairCommand.mirrorNode(PairCommand.remoteNodeName(diskIndex, mirrorEpoch), manifest, diskIndex, mirrorEpoch, peerAddress));
+                    PairCommand.mirrorNode(
+                            PairCommand.remoteNodeName(diskIndex, mirrorEpoch),
+                            manifest,
+                            diskIndex,
+                            mirrorEpoch,
+                            peerAddress));
             qmp.run(
                     "blockdev-add",
-                    PairCommand.quorumNode(diskIndex, mirrorEpoch, PairCommand.remoteNodeName(diskIndex, mirrorEpoch)));
-            qmp.runAll(RollingBitmaps.createCommands(PairCommand.quorumNodeName(diskIndex, mirrorEpoch)));
+                    PairCommand.quorumNode(
+                            diskIndex,
+                            mirrorEpoch,
+                            PairCommand.remoteNodeName(diskIndex, mirrorEpoch)));
+            qmp.runAll(
+                    RollingBitmaps.createCommands(
+                            PairCommand.quorumNodeName(diskIndex, mirrorEpoch)));
         }
         diskSync.removeBitmaps();
-        diskIndexes.forEach(diskIndex -> qmp.reopen(diskIndex, PairCommand.quorumNodeName(diskIndex, mirrorEpoch)));
+        diskIndexes.forEach(diskIndex ->
+                qmp.reopen(diskIndex, PairCommand.quorumNodeName(diskIndex, mirrorEpoch)));
         diskSync.finish();
-        qmp.deleteNodes(diskIndexes.stream().map(diskIndex -> PairCommand.initialSyncNodeName(diskIndex, mirrorEpoch)).toList());
+        qmp.deleteNodes(
+                diskIndexes.stream()
+                        .map(diskIndex -> PairCommand.initialSyncNodeName(diskIndex, mirrorEpoch))
+                        .toList());
         var status = qmp.status();
         if (!status.equals("running")) {
             throw new HypervisorException(

@@ -1,13 +1,13 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.lockstep.RewriterFlusher;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.PairState;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
+import dev.belay.qemu.lockstep.RewriterFlusher;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.PairListener;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
 import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -115,7 +115,12 @@ public final class PairEventHandler implements PairListener {
         if (stage == PairState.Stage.MIRRORED || isBorrowing()) {
             Thread.ofVirtual()
                     .name("try-" + member.replica().runRight().vm())
-                    .start(() -> member.qmp().tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT));
+                    .start(() ->
+                            member.qmp()
+                                    .tryRun(
+                                            "cont",
+                                            QmpClient.arguments(),
+                                            PairQmp.DEFAULT_TIMEOUT));
             return true;
         }
         return stage == PairState.Stage.RAISING || tryHandleIoError();
@@ -136,7 +141,8 @@ public final class PairEventHandler implements PairListener {
             return true;
         }
         boolean writesToBoth = replicationStarting || state.isJoined();
-        if (!peerLoss.isLeaving() && !(writesToBoth && state.address().purpose() == PairPurpose.LOCKSTEP)) {
+        if (!peerLoss.isLeaving()
+                && !(writesToBoth && state.address().purpose() == PairPurpose.LOCKSTEP)) {
             return peerLoss.tryAbsorbIoError() || tryRetryAfterThrottle();
         }
         if (localDiskFailed || !writesToBoth) {
@@ -154,7 +160,9 @@ public final class PairEventHandler implements PairListener {
     private boolean tryRetryAfterThrottle() {
         long now = System.nanoTime();
         long remainingNanos = throttledUntilNanos - now;
-        if (member.state().stage() != PairState.Stage.MIRRORED || remainingNanos <= 0 || now - nextRetryNanos < 0) {
+        if (member.state().stage() != PairState.Stage.MIRRORED
+                || remainingNanos <= 0
+                || now - nextRetryNanos < 0) {
             return false;
         }
         nextRetryNanos = now + MIN_RETRY_INTERVAL.toNanos();

@@ -1,24 +1,24 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.lockstep.CheckpointTracker;
-import dev.belay.qemu.lockstep.CheckpointTuner;
-import dev.belay.qemu.lockstep.HeldIpv6;
-import dev.belay.qemu.replication.PairCommand;
-import dev.belay.qemu.replication.PairQmp;
-import dev.belay.qemu.replication.PairState;
-import dev.belay.qemu.replication.Takeover;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.TimeMark;
-import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.lockstep.CheckpointTracker;
+import dev.belay.qemu.lockstep.CheckpointTuner;
+import dev.belay.qemu.lockstep.HeldIpv6;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.PairRole;
@@ -97,7 +97,8 @@ public final class PairMember {
         this.events = new PairEventHandler(this, peerLoss);
         this.heldIpv6 = new HeldIpv6(replica, qmp, packetFilter);
         this.checkpoints = new CheckpointTracker(settings.pairs().checkpointDelay());
-        this.checkpointTuner = new CheckpointTuner(replica, qmp, settings.pairs(), state, checkpoints);
+        this.checkpointTuner =
+                new CheckpointTuner(replica, qmp, settings.pairs(), state, checkpoints);
         this.monitor = new PairMonitor(this, settings.pairs(), checkpointTuner, listener);
         this.vouching = new PairVouching(this, monitor, packetFilter);
         this.takeover = new Takeover(replica, qmp, diskCopies, monitor::isLockstepObserved);
@@ -141,7 +142,8 @@ public final class PairMember {
                 address.host(),
                 address.nbdPort(),
                 address.isMirror()
-                        ? QemuCommand.exportName(replica.manifest().spec(), diskIndex, state.peer().epoch())
+                        ? QemuCommand.exportName(
+                                replica.manifest().spec(), diskIndex, state.peer().epoch())
                         : PairCommand.secondaryExportName(diskIndex));
     }
 
@@ -188,7 +190,9 @@ public final class PairMember {
      * been sampled yet.
      */
     public Optional<LockstepStatistics> statistics() {
-        return state.stage() == PairState.Stage.LEADING ? checkpointTuner.statistics() : Optional.empty();
+        return state.stage() == PairState.Stage.LEADING
+                ? checkpointTuner.statistics()
+                : Optional.empty();
     }
 
     /** Assigns the replica its pair role and starts monitoring the pair. */
@@ -270,7 +274,9 @@ public final class PairMember {
     public void checkCoordinatorContact() {
         if (lastCoordinatorContactNanos.isOlderThan(COORDINATOR_TIMEOUT)) {
             throw new HypervisorException(
-                    "no contact with the VM's coordinator for " + COORDINATOR_TIMEOUT.toSeconds() + " s",
+                    "no contact with the VM's coordinator for "
+                            + COORDINATOR_TIMEOUT.toSeconds()
+                            + " s",
                     false);
         }
     }
@@ -310,7 +316,8 @@ public final class PairMember {
     /** Forces a checkpoint and blocks until it completes. Throws on timeout. */
     public void forceCheckpoint() {
         if (state.stage() != PairState.Stage.LEADING || peerLoss.isLeaving()) {
-            throw new HypervisorException(replica.runRight() + " is not a lockstep primary.", false);
+            throw new HypervisorException(
+                    replica.runRight() + " is not a lockstep primary.", false);
         }
         checkpointTuner.forceCheckpoint();
     }
@@ -328,7 +335,8 @@ public final class PairMember {
         } else if (isBorrowing()) {
             BorrowerMigration.resume(this);
         } else {
-            throw new HypervisorException(replica.runRight() + " has no mirror to switch to.", false);
+            throw new HypervisorException(
+                    replica.runRight() + " has no mirror to switch to.", false);
         }
     }
 
@@ -369,7 +377,8 @@ public final class PairMember {
         peerLoss.runLocked(() -> {
             if (isMirrored() && !peerLoss.isLeaving()) {
                 listener.accept(
-                        new ReplicaEvent.DiskUnresponsive(replica.runRight(), "its disk is not responding"));
+                        new ReplicaEvent.DiskUnresponsive(
+                                replica.runRight(), "its disk is not responding"));
             }
         });
     }

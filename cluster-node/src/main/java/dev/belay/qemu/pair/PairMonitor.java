@@ -1,16 +1,16 @@
 package dev.belay.qemu.pair;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.lockstep.CheckpointTuner;
 import dev.belay.qemu.lockstep.HugePages;
 import dev.belay.qemu.mirror.MirrorMonitor;
+import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.os.TimeMark;
-import dev.belay.os.Await;
-import dev.belay.qemu.host.PairSettings;
-import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
@@ -48,7 +48,10 @@ final class PairMonitor {
     private volatile boolean hugePagesRequested;
 
     PairMonitor(
-            PairMember member, PairSettings settings, CheckpointTuner tuner, Consumer<ReplicaEvent> listener) {
+            PairMember member,
+            PairSettings settings,
+            CheckpointTuner tuner,
+            Consumer<ReplicaEvent> listener) {
         this.member = member;
         this.settings = settings;
         this.tuner = tuner;
@@ -93,7 +96,10 @@ final class PairMonitor {
             }
             // Count polls instead of elapsed time, so that a stall of the whole server is not
             // mistaken for a hung QEMU. Polls do not count while the watchdog has paused QEMU.
-            pollsWithoutReply = pingPending.get() && !member.replica().watchdogs().isPaused() ? pollsWithoutReply + 1 : 0;
+            pollsWithoutReply =
+                    pingPending.get() && !member.replica().watchdogs().isPaused()
+                            ? pollsWithoutReply + 1
+                            : 0;
             if (pollsWithoutReply >= settings.hangTimeout().dividedBy(settings.pollInterval())) {
                 reportHung();
             }
@@ -128,7 +134,10 @@ final class PairMonitor {
                         work.run();
                     } catch (RuntimeException e) {
                         // Failures of the pair are detected elsewhere, and the next poll retries.
-                        log.debug("{}: could not measure checkpoints", member.replica().runRight(), e);
+                        log.debug(
+                                "{}: could not measure checkpoints",
+                                member.replica().runRight(),
+                                e);
                     } finally {
                         tunerBusy.set(false);
                     }
@@ -157,7 +166,8 @@ final class PairMonitor {
             return;
         }
         hung = true;
-        var reason = "QEMU has not responded for at least " + settings.hangTimeout().toMillis() + " ms";
+        var reason =
+                "QEMU has not responded for at least " + settings.hangTimeout().toMillis() + " ms";
         log.warn("{} is hung: {}", member.replica().runRight(), reason);
         listener.accept(new ReplicaEvent.Hung(member.replica().runRight(), reason));
     }
@@ -168,7 +178,10 @@ final class PairMonitor {
      * in QEMU 11.1 and earlier).
      */
     private void checkPeerWrites(QmpClient client) {
-        client.execute("query-xen-replication-status", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT)
+        client.execute(
+                        "query-xen-replication-status",
+                        QmpClient.arguments(),
+                        PairQmp.DEFAULT_TIMEOUT)
                 .whenComplete((reply, _) -> {
                     if (reply != null && reply.path("error").asBoolean() && lockstepObserved) {
                         member.peerLoss().onPeerLost("a write to its disk failed");
@@ -188,12 +201,17 @@ final class PairMonitor {
                         }
                     });
         }
-        client.execute(awaitingLockstep ? "query-migrate" : "query-chardev", PairQmp.DEFAULT_TIMEOUT)
+        client.execute(
+                        awaitingLockstep ? "query-migrate" : "query-chardev",
+                        PairQmp.DEFAULT_TIMEOUT)
                 .whenComplete((reply, _) -> {
                     try {
                         onStatusReply(awaitingLockstep, reply);
                     } catch (IOException | RuntimeException e) {
-                        log.warn("{}: replication status check failed", member.replica().runRight(), e);
+                        log.warn(
+                                "{}: replication status check failed",
+                                member.replica().runRight(),
+                                e);
                     } finally {
                         statusPollPending.set(false);
                     }
@@ -270,7 +288,8 @@ final class PairMonitor {
                                     instance.path("node-name").asText(),
                                     member.state().peer().epoch()));
         } catch (RuntimeException e) {
-            log.warn("{} could not be disconnected from its mirror", member.replica().runRight(), e);
+            log.warn(
+                    "{} could not be disconnected from its mirror", member.replica().runRight(), e);
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.model.RunRight;
-import dev.belay.os.BootClock;
 import dev.belay.os.Await;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.network.PacketFilter;
 import java.io.IOException;
 import java.time.Duration;
@@ -114,7 +114,8 @@ public final class PairVouching {
             if (!canVouchFor(member.state().peer()) || vouchedDeadline < BootClock.nanos()) {
                 return;
             }
-            var newState = member.state().withKeepAliveDeadline(vouchedDeadline + extension.toNanos());
+            var newState =
+                    member.state().withKeepAliveDeadline(vouchedDeadline + extension.toNanos());
             member.setState(newState);
             packetFilter.cancelCloseAtExit(member.replica().taps());
             var extended = member.replica().watchdogs().extendAndWait(newState.keepAliveDeadline());

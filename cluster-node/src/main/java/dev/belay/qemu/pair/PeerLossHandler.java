@@ -1,9 +1,9 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.replication.PairState;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.replication.PairState;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
@@ -50,7 +50,11 @@ public final class PeerLossHandler {
 
     private boolean outputBlocked;
 
-    PeerLossHandler(PairMember member, DiskCopyFiles diskCopies, PacketFilter packetFilter, Consumer<ReplicaEvent> listener) {
+    PeerLossHandler(
+            PairMember member,
+            DiskCopyFiles diskCopies,
+            PacketFilter packetFilter,
+            Consumer<ReplicaEvent> listener) {
         this.member = member;
         this.diskCopies = diskCopies;
         this.packetFilter = packetFilter;
@@ -81,6 +85,7 @@ public final class PeerLossHandler {
 
     /**
      * Marks the member as leaving.
+     *
      * @param action runs before other threads can observe the change
      */
     synchronized void leave(Runnable action) {

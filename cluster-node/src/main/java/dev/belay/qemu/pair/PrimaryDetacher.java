@@ -1,21 +1,21 @@
 package dev.belay.qemu.pair;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.model.Epoch;
+import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.migration.MigrationCanceler;
 import dev.belay.qemu.migration.ResumeGuard;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.TpmSaver;
 import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.QuorumChildReplacer;
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.model.Epoch;
-import dev.belay.os.TimeMark;
-import dev.belay.os.Await;
-import dev.belay.qemu.host.LapTimer;
-import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ReplicaFiles;
-import dev.belay.qemu.replica.TpmSaver;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -62,8 +62,9 @@ public final class PrimaryDetacher {
     /**
      * Turns the primary into a standalone running replica. This works both in lockstep and at any
      * point during a sync, and can be retried after a failure.
+     *
      * @param unblockOutput unblocks the guest's network output. It runs before QEMU releases the
-     * packets that were waiting to be compared.
+     *     packets that were waiting to be compared.
      */
     public void detach(LapTimer laps, Await.Step unblockOutput) throws IOException {
         // Close the peer's connections first, because QEMU's main loop may block on a hung
@@ -99,7 +100,9 @@ public final class PrimaryDetacher {
             // An aborted sync leaves this bitmap behind. The next sync compares the disks again.
             qmp.tryRun(
                     "block-dirty-bitmap-remove",
-                    PairQmp.bitmapRef(QemuCommand.localCopyName(diskIndex, localEpoch), PairCommand.diffBitmapName(peerEpoch)),
+                    PairQmp.bitmapRef(
+                            QemuCommand.localCopyName(diskIndex, localEpoch),
+                            PairCommand.diffBitmapName(peerEpoch)),
                     PairQmp.DEFAULT_TIMEOUT);
         }
         qmp.setMigrationCapabilities(
@@ -159,7 +162,8 @@ public final class PrimaryDetacher {
         var quorum = PairCommand.quorumNodeName(diskIndex, peerEpoch);
         var coveringBitmaps = RollingBitmaps.coveringBitmaps(qmp, quorum);
         boolean hasBitmaps = !coveringBitmaps.isEmpty();
-        if (nodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(quorum)) {
+        if (nodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
+                .containsValue(quorum)) {
             QuorumChildReplacer.replaceLostChild(
                     qmp,
                     diskIndex,
@@ -167,7 +171,8 @@ public final class PrimaryDetacher {
                     nodes,
                     node ->
                             node.equals(PairCommand.replicationNodeName(diskIndex, peerEpoch))
-                                    || node.equals(PairCommand.remoteNodeName(diskIndex, peerEpoch)));
+                                    || node.equals(
+                                            PairCommand.remoteNodeName(diskIndex, peerEpoch)));
             // No write is acknowledged between this point and the switch to the local copy.
             if (hasBitmaps) {
                 qmp.addBitmap(localNode, missedWritesBitmap);
@@ -198,7 +203,8 @@ public final class PrimaryDetacher {
                         () -> {
                             var status = qmp.status();
                             var autoResumeOverdue = startNanos.isOlderThan(AUTO_RESUME_WAIT);
-                            if (PAUSED_STATUSES.contains(status) || (autoResumeOverdue && !hasResumed(status))) {
+                            if (PAUSED_STATUSES.contains(status)
+                                    || (autoResumeOverdue && !hasResumed(status))) {
                                 qmp.tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
                             }
                             return hasResumed(status);

@@ -1,10 +1,10 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.replication.FlushCounter;
 import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.replication.PairQmp;
-import dev.belay.os.Await;
-import dev.belay.qemu.disk.NbdClient;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -87,7 +87,8 @@ final class RollingBitmaps {
         }
         var olderBitmap =
                 Collections.max(
-                        BITMAP_NAMES, Comparator.comparingLong(name -> dirtyBytes.getOrDefault(name, 0L)));
+                        BITMAP_NAMES,
+                        Comparator.comparingLong(name -> dirtyBytes.getOrDefault(name, 0L)));
         if (dirtyBytes.getOrDefault(olderBitmap, 0L) > 0 && tryFlushPeer(member, diskIndex)) {
             qmp.run("block-dirty-bitmap-clear", PairQmp.bitmapRef(quorum, olderBitmap));
         }
@@ -111,7 +112,12 @@ final class RollingBitmaps {
         // In lockstep, QEMU acknowledges a write even if it failed on the secondary.
         boolean peerMissedWrite =
                 member.state().isLockstep()
-                        && member.qmp().run("query-xen-replication-status").path("error").asBoolean();
-        return !peerMissedWrite && !member.qmp().status().equals("io-error") && member.writesToBothCopies();
+                        && member.qmp()
+                                .run("query-xen-replication-status")
+                                .path("error")
+                                .asBoolean();
+        return !peerMissedWrite
+                && !member.qmp().status().equals("io-error")
+                && member.writesToBothCopies();
     }
 }

@@ -53,7 +53,8 @@ public final class QmpClient implements AutoCloseable {
     private final ReentrantLock writeLock = new ReentrantLock();
     private final CompletableFuture<QmpClient> ready = new CompletableFuture<>();
 
-    private QmpClient(String name, SocketChannel channel, QmpListener listener, QmpRecorder recorder) {
+    private QmpClient(
+            String name, SocketChannel channel, QmpListener listener, QmpRecorder recorder) {
         this.name = name;
         this.channel = channel;
         this.listener = listener;
@@ -86,7 +87,8 @@ public final class QmpClient implements AutoCloseable {
                 Thread.ofVirtual().name("qmp-" + socket.getFileName()).start(client::readLoop);
                 client.ready
                         .orTimeout(deadline.remaining().toNanos(), TimeUnit.NANOSECONDS)
-                        .whenComplete((connectedClient, failure) -> client.completeConnect(result, connectedClient, failure));
+                        .whenComplete((connectedClient, failure) ->
+                                client.completeConnect(result, connectedClient, failure));
                 return;
             } catch (IOException e) {
                 if (deadline.hasPassed()) {
@@ -105,7 +107,8 @@ public final class QmpClient implements AutoCloseable {
         }
     }
 
-    private void completeConnect(CompletableFuture<QmpClient> result, QmpClient connectedClient, Throwable failure) {
+    private void completeConnect(
+            CompletableFuture<QmpClient> result, QmpClient connectedClient, Throwable failure) {
         if (failure == null) {
             result.complete(connectedClient);
             return;
@@ -150,7 +153,8 @@ public final class QmpClient implements AutoCloseable {
      * Sends a command. The result completes with the {@code return} field of the reply, or fails
      * with {@link QmpException}.
      */
-    public CompletionStage<JsonNode> execute(String command, ObjectNode arguments, Duration timeout) {
+    public CompletionStage<JsonNode> execute(
+            String command, ObjectNode arguments, Duration timeout) {
         return send("execute", command, arguments, timeout);
     }
 
@@ -171,7 +175,8 @@ public final class QmpClient implements AutoCloseable {
             String verb, String command, ObjectNode arguments, Duration timeout) {
         var reply = new CompletableFuture<JsonNode>();
         if (pendingCommands.size() >= MAX_PENDING_COMMANDS) {
-            return notSentFailure(command, name + " left " + MAX_PENDING_COMMANDS + " commands unanswered");
+            return notSentFailure(
+                    command, name + " left " + MAX_PENDING_COMMANDS + " commands unanswered");
         }
         var id = lastId.incrementAndGet();
         var message = JSON.createObjectNode().put(verb, command).put("id", id);
@@ -257,14 +262,16 @@ public final class QmpClient implements AutoCloseable {
         } catch (JsonProcessingException e) {
             log.debug("Invalid JSON from {}", name, e);
         }
-        throw new IOException("protocol error: expected a JSON object, but got " + abbreviate(line));
+        throw new IOException(
+                "protocol error: expected a JSON object, but got " + abbreviate(line));
     }
 
     private void onGreeting(JsonNode greeting) throws IOException {
         var capabilities = greeting.path("QMP").path("capabilities");
         if (!capabilities.isArray()) {
             throw new IOException(
-                    "protocol error: expected a greeting, but got " + abbreviate(greeting.toString()));
+                    "protocol error: expected a greeting, but got "
+                            + abbreviate(greeting.toString()));
         }
         var arguments = arguments();
         capabilities.forEach(capability -> {
@@ -299,7 +306,8 @@ public final class QmpClient implements AutoCloseable {
             pendingCommand.reply().complete(message.get("return"));
         } else {
             var error = message.path("error");
-            pendingCommand.reply()
+            pendingCommand
+                    .reply()
                     .completeExceptionally(
                             QmpException.refused(
                                     pendingCommand.command(),
@@ -323,7 +331,10 @@ public final class QmpClient implements AutoCloseable {
         }
         var message = name + " disconnected (" + reason + ")";
         pendingCommands.forEach((id, pendingCommand) ->
-                failPending(id, QmpException.of(QmpException.Kind.LOST, pendingCommand.command(), message)));
+                failPending(
+                        id,
+                        QmpException.of(
+                                QmpException.Kind.LOST, pendingCommand.command(), message)));
         ready.completeExceptionally(QmpException.of(QmpException.Kind.LOST, "connect", message));
         if (!ready.isCompletedExceptionally()) {
             listener.onClose(reason);

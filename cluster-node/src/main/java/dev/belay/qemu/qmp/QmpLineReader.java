@@ -24,6 +24,7 @@ public final class QmpLineReader {
 
     /**
      * Creates a reader.
+     *
      * @param maxLineBytes the maximum line length, which may be exceeded by up to one read buffer
      */
     public QmpLineReader(ReadableByteChannel channel, int maxLineBytes) {

@@ -15,6 +15,7 @@ public interface QmpRecorder {
 
     /**
      * Records a line.
+     *
      * @param sent true if the client sent the line, false if the server did
      */
     void recordLine(boolean sent, String json);

@@ -20,7 +20,10 @@ public final class BootIndexes {
         if (!BootOrder.devices(spec).contains(device)) {
             return "";
         }
-        return ",bootindex=" + (oneTimeBootDrive(spec).equals(Optional.of(device)) ? 0 : regularIndex(spec, device));
+        return ",bootindex="
+                + (oneTimeBootDrive(spec).equals(Optional.of(device))
+                        ? 0
+                        : regularIndex(spec, device));
     }
 
     /**
@@ -46,7 +49,8 @@ public final class BootIndexes {
     }
 
     private static int regularIndex(VmSpec spec, Slots.Device device) {
-        return BootOrder.devices(spec).indexOf(device) + (oneTimeBootDrive(spec).isPresent() ? 1 : 0);
+        return BootOrder.devices(spec).indexOf(device)
+                + (oneTimeBootDrive(spec).isPresent() ? 1 : 0);
     }
 
     private static Optional<Slots.Device> oneTimeBootDrive(VmSpec spec) {

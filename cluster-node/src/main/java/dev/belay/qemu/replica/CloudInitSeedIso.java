@@ -49,7 +49,8 @@ public final class CloudInitSeedIso {
         var cloudInit = spec.cloudInit().orElseThrow();
         var network = spec.cloudNetwork();
         // cloud-init expects YAML, of which JSON is a subset.
-        var metadata = QmpClient.arguments().put("instance-id", cloudInit.instance().orElse(vm.value()));
+        var metadata =
+                QmpClient.arguments().put("instance-id", cloudInit.instance().orElse(vm.value()));
         metadata.put("local-hostname", cloudInit.hostname().orElse(vm.value()));
         cloudInit.sshKeys().forEach(metadata.putArray("public-keys")::add);
         var files = new TreeMap<String, byte[]>();
@@ -60,7 +61,8 @@ public final class CloudInitSeedIso {
         files.put(
                 "USER-DATA",
                 bytes(
-                        cloudInit.userData()
+                        cloudInit
+                                .userData()
                                 .orElse(
                                         network.equals(CloudNetwork.NONE)
                                                 ? "#cloud-config\n"
@@ -102,17 +104,21 @@ public final class CloudInitSeedIso {
 
     private static byte[] buildImage(SortedMap<String, byte[]> files) {
         var rootDirectory = ByteBuffer.allocate(BLOCK_SIZE);
-        putDirectoryRecord(rootDirectory, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
-        putDirectoryRecord(rootDirectory, PARENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
+        putDirectoryRecord(
+                rootDirectory, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
+        putDirectoryRecord(
+                rootDirectory, PARENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
         int blockCount = FIRST_FILE_BLOCK;
         for (var file : files.entrySet()) {
             int size = file.getValue().length;
-            putDirectoryRecord(rootDirectory, bytes(file.getKey() + ".;1"), blockCount, size, false);
+            putDirectoryRecord(
+                    rootDirectory, bytes(file.getKey() + ".;1"), blockCount, size, false);
             blockCount += Math.ceilDiv(size, BLOCK_SIZE);
         }
         var image = ByteBuffer.allocate(blockCount * BLOCK_SIZE);
         image.put(VOLUME_DESCRIPTOR_BLOCK * BLOCK_SIZE, volumeDescriptor(blockCount));
-        image.put(TERMINATOR_BLOCK * BLOCK_SIZE, bytes("\0" + STANDARD_ID + "\1")).put(TERMINATOR_BLOCK * BLOCK_SIZE, (byte) 0xff);
+        image.put(TERMINATOR_BLOCK * BLOCK_SIZE, bytes("\0" + STANDARD_ID + "\1"))
+                .put(TERMINATOR_BLOCK * BLOCK_SIZE, (byte) 0xff);
         image.put(PATH_TABLE_BLOCK * BLOCK_SIZE, pathTable(ByteOrder.LITTLE_ENDIAN));
         image.put((PATH_TABLE_BLOCK + 1) * BLOCK_SIZE, pathTable(ByteOrder.BIG_ENDIAN));
         image.put(ROOT_DIRECTORY_BLOCK * BLOCK_SIZE, rootDirectory.array());
@@ -160,7 +166,8 @@ public final class CloudInitSeedIso {
                 .array();
     }
 
-    private static void putDirectoryRecord(ByteBuffer buffer, byte[] name, int block, int size, boolean isDirectory) {
+    private static void putDirectoryRecord(
+            ByteBuffer buffer, byte[] name, int block, int size, boolean isDirectory) {
         int padding = 1 - name.length % 2;
         buffer.put((byte) (33 + name.length + padding)).put((byte) 0);
         putBothEndianInt(buffer, block);

@@ -38,7 +38,9 @@ public final class DiskNodes {
             return fileNode(disk, name, path).put("locking", "off");
         }
         return node(disk, DiskFiles.format(disk), name)
-                .set("file", lockNode(disk, index).set("image", fileNode(disk, "file" + index, path)));
+                .set(
+                        "file",
+                        lockNode(disk, index).set("image", fileNode(disk, "file" + index, path)));
     }
 
     private static ObjectNode fileNode(DiskSpec disk, String name, Path path) {

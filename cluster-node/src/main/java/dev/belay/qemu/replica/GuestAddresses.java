@@ -1,10 +1,10 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.guest.GuestAgent;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.belay.model.spec.NicSpec;
+import dev.belay.qemu.guest.GuestAgent;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.ByteArrayInputStream;
@@ -45,7 +45,8 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
         try (var agent = GuestAgent.connect(replica.files().agentSocket(), AGENT_TIMEOUT)) {
             var addresses = addressesByNic(spec.nics(), agent.networkInterfaces());
             return new GuestAddresses(
-                    new ByteArrayInputStream(addresses.toString().getBytes(StandardCharsets.UTF_8)));
+                    new ByteArrayInputStream(
+                            addresses.toString().getBytes(StandardCharsets.UTF_8)));
         } catch (IOException e) {
             throw new HypervisorException(
                     "The guest agent of '%s' did not report any addresses; check that qemu-guest-agent is running in the guest"
@@ -66,9 +67,13 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
                             .put("bridge", nic.bridge())
                             .put("mac", nic.mac())
                             .putArray("addresses");
-            guestInterfaces.valueStream()
+            guestInterfaces
+                    .valueStream()
                     .filter(guestInterface ->
-                            guestInterface.path("hardware-address").asText().equalsIgnoreCase(nic.mac()))
+                            guestInterface
+                                    .path("hardware-address")
+                                    .asText()
+                                    .equalsIgnoreCase(nic.mac()))
                     .flatMap(guestInterface -> guestInterface.path("ip-addresses").valueStream())
                     // Windows appends the interface index to some addresses.
                     .map(entry -> entry.path("ip-address").asText().replaceFirst("%.*", ""))

@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.guest.GuestAgent;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.os.Await;
+import dev.belay.qemu.guest.GuestAgent;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -86,7 +86,9 @@ final class GuestClock {
     private void run() {
         var delay = POLL_INTERVAL;
         var backoff = MIN_CORRECTION_INTERVAL;
-        while (Await.sleepMillis(delay.toMillis()) && !replica.isDetached() && !replica.hasTerminated()) {
+        while (Await.sleepMillis(delay.toMillis())
+                && !replica.isDetached()
+                && !replica.hasTerminated()) {
             delay = POLL_INTERVAL;
             if (!replica.hasActiveGuest()) {
                 markLagUnknown();

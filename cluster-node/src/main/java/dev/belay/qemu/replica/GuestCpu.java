@@ -27,7 +27,8 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     static final String BASE_MODEL = "qemu64";
 
     /** The Hyper-V enlightenments (paravirtualization features) that every Windows VM gets. */
-    static final String BASIC_HYPER_V_OPTIONS = ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
+    static final String BASIC_HYPER_V_OPTIONS =
+            ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
 
     private static final Path CPU_INFO = Path.of("/proc/cpuinfo");
 
@@ -86,7 +87,10 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     }
 
     private static boolean refusesHyperV(QemuSettings settings) {
-        var result = probe(settings, BASE_MODEL + BASIC_HYPER_V_OPTIONS + optionsToEnable(CpuFlags.HYPER_V));
+        var result =
+                probe(
+                        settings,
+                        BASE_MODEL + BASIC_HYPER_V_OPTIONS + optionsToEnable(CpuFlags.HYPER_V));
         return result.status() > 0 && result.output().matches("(?s).*Hyper-?V.*");
     }
 
@@ -113,14 +117,16 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
 
     /**
      * Returns the {@code -cpu} value for a VM that specifies its own CPU model.
+     *
      * @param serverCpuSetting the server's default {@code -cpu} value; only its TSC frequency is
-     * used
+     *     used
      */
     public static String cpuOption(String model, String serverCpuSetting) {
         var parts = new ArrayList<String>();
         var level = CpuLevel.fromName(model);
         parts.add(level.isPresent() ? BASE_MODEL : model);
-        level.ifPresent(cpuLevel -> cpuLevel.features().forEach(feature -> parts.add(feature + "=on")));
+        level.ifPresent(
+                cpuLevel -> cpuLevel.features().forEach(feature -> parts.add(feature + "=on")));
         Stream.of(serverCpuSetting.split(",", -1))
                 .filter(part -> part.startsWith("tsc-freq"))
                 .forEach(parts::add);
@@ -130,7 +136,11 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     static GuestCpu from(Tool.Result probeResult, String model) {
         var replies = StoredJson.MAPPER.createObjectNode();
         for (var line :
-                probeResult.output().lines().filter(line -> line.startsWith("{\"return\"")).toList()) {
+                probeResult
+                        .output()
+                        .lines()
+                        .filter(line -> line.startsWith("{\"return\""))
+                        .toList()) {
             try {
                 var reply = StoredJson.MAPPER.readTree(line);
                 replies.set(reply.path("id").asText(), reply.get("return"));

@@ -1,10 +1,10 @@
 package dev.belay.qemu.replica;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.qemu.guest.DiskErrorRetrier;
 import dev.belay.qemu.guest.DiskFullHandler;
 import dev.belay.qemu.guest.GuestCrashDetector;
 import dev.belay.qemu.runtime.Manifest;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.replica.ReplicaEvent;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -50,8 +50,9 @@ final class GuestEventHandler {
 
     /**
      * Creates the handler.
+     *
      * @param resumeGuest resumes a guest that is paused on a disk error, if that is currently
-     * allowed
+     *     allowed
      * @param quitQemu terminates QEMU after the guest has powered off
      * @param diskFile returns a disk's file by index, or empty if it is on another server
      * @param isRunning whether the VM still runs on this server
@@ -69,7 +70,9 @@ final class GuestEventHandler {
             Consumer<ReplicaEvent> observer) {
         this.pairListener = pairListener;
         this.retrier = new DiskErrorRetrier(resumeGuest);
-        this.diskFullHandler = new DiskFullHandler(diskFile, isRunning, isPaused, resumeGuest, this::onWaitingForSpace);
+        this.diskFullHandler =
+                new DiskFullHandler(
+                        diskFile, isRunning, isPaused, resumeGuest, this::onWaitingForSpace);
         this.resumeGuest = resumeGuest;
         this.quitQemu = quitQemu;
         this.manifest = manifest;
@@ -223,7 +226,9 @@ final class GuestEventHandler {
 
     private String diskName(int diskIndex) {
         var disks = manifest.spec().disks();
-        return diskIndex < disks.size() ? disks.get(diskIndex).name() : QemuCommand.topNodeName(diskIndex);
+        return diskIndex < disks.size()
+                ? disks.get(diskIndex).name()
+                : QemuCommand.topNodeName(diskIndex);
     }
 
     private void reportDiskFailure(int diskIndex, String reason) {
@@ -237,6 +242,7 @@ final class GuestEventHandler {
      * Reports a disk failure for a guest that stays paused on an I/O error. This is needed because
      * the pair listener suppresses I/O errors while the pair is being dissolved, including errors
      * that occur after it has resumed the guest.
+     *
      * @return false if the pair listener may still resume the guest
      */
     boolean tryHandleIoErrorPause() {

@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.guest.GuestAgent;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.guest.GuestAgent;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -42,7 +42,8 @@ final class GuestFreezeSession implements GuestChannel {
     }
 
     static GuestFreezeSession begin(Replica replica) throws IOException {
-        return begin(replica, replica.manifest().spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
+        return begin(
+                replica, replica.manifest().spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
     }
 
     /** Blocks until the file systems are frozen. On failure they are thawed again. */
@@ -75,7 +76,9 @@ final class GuestFreezeSession implements GuestChannel {
         var deadline = TimeMark.after(timeout);
         try (var agent =
                 GuestAgent.connect(
-                        replica.files().agentSocket(), HANDSHAKE_TIMEOUT, timeout.plus(HANDSHAKE_TIMEOUT))) {
+                        replica.files().agentSocket(),
+                        HANDSHAKE_TIMEOUT,
+                        timeout.plus(HANDSHAKE_TIMEOUT))) {
             if (!deadline.hasPassed()) {
                 mayBeFrozen = true;
                 agent.freeze();
@@ -91,7 +94,8 @@ final class GuestFreezeSession implements GuestChannel {
             freezeAttempted.await();
             if (!thawRequested.await(maxDuration.toMillis(), TimeUnit.MILLISECONDS)) {
                 log.warn(
-                        "{}: file systems were frozen for too long; thawing them", replica.runRight());
+                        "{}: file systems were frozen for too long; thawing them",
+                        replica.runRight());
                 thawRequested.countDown();
             }
         } catch (InterruptedException e) {

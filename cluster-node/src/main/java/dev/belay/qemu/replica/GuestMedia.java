@@ -1,12 +1,12 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.AccessGrant;
-import dev.belay.qemu.runtime.ReplicaFiles;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -99,7 +99,9 @@ public final class GuestMedia {
      */
     public void reconcile(List<CdromSpec> drives) {
         if (!drives.equals(currentDrives) && changeInProgress.compareAndSet(false, true)) {
-            Thread.ofVirtual().name("media-" + replica.runRight().vm()).start(() -> changeAll(drives));
+            Thread.ofVirtual()
+                    .name("media-" + replica.runRight().vm())
+                    .start(() -> changeAll(drives));
         }
     }
 
@@ -109,7 +111,8 @@ public final class GuestMedia {
         try {
             var insertedNodes = queryInsertedNodes();
             for (int index = 0; index < drives.size(); index++) {
-                changeDrive(index, drives.get(index), Optional.ofNullable(insertedNodes.get(index)));
+                changeDrive(
+                        index, drives.get(index), Optional.ofNullable(insertedNodes.get(index)));
             }
             currentDrives = drives;
             problem = Optional.empty();
@@ -161,7 +164,8 @@ public final class GuestMedia {
             run("blockdev-remove-medium", driveArguments(index));
             removeNode(oldNode.get());
         }
-        newNode.ifPresent(node -> run("blockdev-insert-medium", driveArguments(index).put("node-name", node)));
+        newNode.ifPresent(node ->
+                run("blockdev-insert-medium", driveArguments(index).put("node-name", node)));
         run("blockdev-close-tray", driveArguments(index));
         log.info(
                 "{} now has {} in CD drive '{}'",

@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.host.Autogroup;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ProcessId;
-import dev.belay.qemu.host.Autogroup;
 import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;

@@ -1,16 +1,16 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.ProcessId;
-import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
-import dev.belay.qemu.libvirt.LockedDomain;
 import dev.belay.qemu.libvirt.DomainCheck;
+import dev.belay.qemu.libvirt.LockedDomain;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.libvirt.StartDirectory;
 import dev.belay.qemu.libvirt.Virsh;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,16 +48,23 @@ public final class LibvirtGuest {
 
     /**
      * Starts a paused QEMU through libvirt and returns its process.
+     *
      * @param arguments QEMU arguments that define the disks' block nodes, plus {@code -incoming}
-     * for a migration target
+     *     for a migration target
      */
     public ProcessId launchQemu(StartDirectory directory, List<String> arguments)
             throws IOException {
-        var identityArg = StartDefinition.IDENTITY_ARG_PREFIX + QemuCommand.escapeOption(replica.files().dir() + "/");
+        var identityArg =
+                StartDefinition.IDENTITY_ARG_PREFIX
+                        + QemuCommand.escapeOption(replica.files().dir() + "/");
         var qemuArgs = new ArrayList<>(arguments);
         qemuArgs.addAll(List.of("-object", identityArg));
         spec().flashDiskIndex()
-                .ifPresent(diskIndex -> qemuArgs.addAll(List.of("-machine", "pflash1=" + QemuCommand.topNodeName(diskIndex))));
+                .ifPresent(diskIndex ->
+                        qemuArgs.addAll(
+                                List.of(
+                                        "-machine",
+                                        "pflash1=" + QemuCommand.topNodeName(diskIndex))));
         create(
                 new StartDefinition(spec(), directory)
                         .forQemu(replica.taps(), qemuArgs)
@@ -109,7 +116,8 @@ public final class LibvirtGuest {
                 .ifPresent(adopted -> {
                     var statusXml = new Virsh(adopted.driver()).statusXml(adopted.domain());
                     if (!statusXml.equals(lastStatusXml)) {
-                        externalChangeWarning = DomainCheck.externalChangeWarning(adopted, statusXml);
+                        externalChangeWarning =
+                                DomainCheck.externalChangeWarning(adopted, statusXml);
                         lastStatusXml = statusXml;
                     }
                 });
@@ -125,7 +133,8 @@ public final class LibvirtGuest {
      * cleaned up yet.
      */
     public static boolean mayHaveDomain(Path runDir, VmName vm) {
-        return ReplicaFiles.listForVm(runDir, vm).stream().anyMatch(files -> files.startDirectory().isPresent());
+        return ReplicaFiles.listForVm(runDir, vm).stream()
+                .anyMatch(files -> files.startDirectory().isPresent());
     }
 
     /**

@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.guest.GuestAgent;
 import dev.belay.qemu.guest.GuestStopMonitor;
-import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -52,6 +52,7 @@ public final class PowerButton {
 
     /**
      * Blocks until the guest has powered off or the timeout expires.
+     *
      * @return a user-facing reason for killing the guest, or empty if it powered off
      */
     public Optional<String> pressUntilPoweredOff(Duration timeout) {
@@ -59,9 +60,12 @@ public final class PowerButton {
         shortenTimeout(timeout);
         var lastRunningNanos = startNanos;
         boolean isPausedTooLong = false;
-        for (var remaining = remainingTime(); remaining.isPositive() && !isPausedTooLong; remaining = remainingTime()) {
+        for (var remaining = remainingTime();
+                remaining.isPositive() && !isPausedTooLong;
+                remaining = remainingTime()) {
             replica.requestPowerOff();
-            if (replica.awaitExit(remaining.compareTo(RETRY_INTERVAL) < 0 ? remaining : RETRY_INTERVAL)) {
+            if (replica.awaitExit(
+                    remaining.compareTo(RETRY_INTERVAL) < 0 ? remaining : RETRY_INTERVAL)) {
                 return Optional.empty();
             }
             var status = replica.guestStatus().orElse("");
@@ -86,7 +90,9 @@ public final class PowerButton {
         if (replica.manifest().spec().guestAgent()
                 && replica.hasActiveGuest()
                 && agentRequestPending.compareAndSet(false, true)) {
-            Thread.ofVirtual().name("shut-down-" + replica.runRight().vm()).start(this::requestAgentShutdown);
+            Thread.ofVirtual()
+                    .name("shut-down-" + replica.runRight().vm())
+                    .start(this::requestAgentShutdown);
         }
     }
 

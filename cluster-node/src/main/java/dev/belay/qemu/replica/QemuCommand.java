@@ -1,22 +1,22 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.ReplicaFiles;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
-import dev.belay.model.spec.NicModel;
+import dev.belay.model.Epoch;
+import dev.belay.model.RunRight;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
-import dev.belay.model.Epoch;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.RunRight;
 import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -78,6 +78,7 @@ public final class QemuCommand {
 
     /**
      * Returns the QEMU command line for a VM that runs on its local disk copies.
+     *
      * @param machine a versioned machine type
      */
     public static List<String> qemuArgs(
@@ -99,8 +100,9 @@ public final class QemuCommand {
 
     /**
      * Returns a QEMU command line with custom block graphs.
+     *
      * @param diskNodeArgs maps a disk's index to the arguments for its block nodes, including the
-     * top node
+     *     top node
      */
     public static List<String> qemuArgs(
             QemuSettings settings,
@@ -136,7 +138,9 @@ public final class QemuCommand {
         args.addAll(List.of("-machine", machineOption(settings, machine, spec)));
         settings.uefi()
                 .firmwareImage(spec.firmware())
-                .ifPresent(firmwareImage -> args.addAll(List.of("-blockdev", uefiFirmwareNode(firmwareImage).toString())));
+                .ifPresent(firmwareImage ->
+                        args.addAll(
+                                List.of("-blockdev", uefiFirmwareNode(firmwareImage).toString())));
         if (spec.flashDiskIndex().isPresent()) {
             // Only the firmware may write to the flash. Otherwise the guest OS could change the
             // Secure Boot keys.
@@ -253,7 +257,8 @@ public final class QemuCommand {
                 spec.hardware().flags().stream()
                         .filter(flag -> isWindows || !CpuFlags.HYPER_V.contains(flag))
                         .toList();
-        var extraFlags = (isWindows ? GuestCpu.BASIC_HYPER_V_OPTIONS : "") + GuestCpu.optionsToEnable(flags);
+        var extraFlags =
+                (isWindows ? GuestCpu.BASIC_HYPER_V_OPTIONS : "") + GuestCpu.optionsToEnable(flags);
         return (cpu.isBlank() && !extraFlags.isEmpty() ? GuestCpu.BASE_MODEL : cpu) + extraFlags;
     }
 
@@ -315,8 +320,7 @@ public final class QemuCommand {
                                         CD_DRIVE_ID_PREFIX,
                                         index,
                                         drive.slotIn(spec),
-                                        iso.map(node ->
-                                                        ",drive=" + node.path("node-name").asText())
+                                        iso.map(node -> ",drive=" + node.path("node-name").asText())
                                                 .orElse(""),
                                         BootIndexes.option(spec, drive))));
     }
@@ -341,11 +345,14 @@ public final class QemuCommand {
         args.addAll(
                 List.of(
                         "-vnc",
-                        "unix:" + escapeOption(files.vncSocket().toString()) + ",share=force-shared"));
+                        "unix:"
+                                + escapeOption(files.vncSocket().toString())
+                                + ",share=force-shared"));
     }
 
     /**
      * Returns the value of the {@code -machine} option.
+     *
      * @param type a versioned machine type
      */
     public static String machineOption(QemuSettings settings, String type, VmSpec spec) {
@@ -353,7 +360,9 @@ public final class QemuCommand {
                 + ",accel="
                 + settings.accel()
                 + (spec.firmware() == Firmware.BIOS ? "" : ",pflash0=" + UEFI_NODE)
-                + spec.flashDiskIndex().map(index -> ",smm=on,pflash1=" + topNodeName(index)).orElse("");
+                + spec.flashDiskIndex()
+                        .map(index -> ",smm=on,pflash1=" + topNodeName(index))
+                        .orElse("");
     }
 
     /**
@@ -417,7 +426,9 @@ public final class QemuCommand {
     public static List<String> localDiskArgs(
             QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
         var args = new ArrayList<>(localCopyArgs(settings, epoch, spec, index, port));
-        args.addAll(topNodeArgs(index, localCopyName(index, epoch), spec.disks().get(index).readOnly()));
+        args.addAll(
+                topNodeArgs(
+                        index, localCopyName(index, epoch), spec.disks().get(index).readOnly()));
         return args;
     }
 
@@ -519,7 +530,9 @@ public final class QemuCommand {
         return nodeName.startsWith("libvirt-")
                 ? OptionalInt.empty()
                 : OptionalInt.of(
-                        nodeName.matches("vd\\d{1,3}") ? Integer.parseInt(nodeName.substring(2)) : 0);
+                        nodeName.matches("vd\\d{1,3}")
+                                ? Integer.parseInt(nodeName.substring(2))
+                                : 0);
     }
 
     public static ObjectNode nbdNode(String nodeName, String host, int port, String export) {
@@ -557,10 +570,16 @@ public final class QemuCommand {
      * versions.
      */
     private static List<String> monitorArgs(
-            String chardevFlag, String monitorFlag, String monitorOptions, ReplicaFiles files, Role role) {
+            String chardevFlag,
+            String monitorFlag,
+            String monitorOptions,
+            ReplicaFiles files,
+            Role role) {
         return List.of(
                 chardevFlag,
-                "socket,id=qmp0,path=" + escapeOption(files.qmpSocket(role).toString()) + ",server=on,wait=off",
+                "socket,id=qmp0,path="
+                        + escapeOption(files.qmpSocket(role).toString())
+                        + ",server=on,wait=off",
                 monitorFlag,
                 monitorOptions);
     }

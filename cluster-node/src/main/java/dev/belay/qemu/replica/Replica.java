@@ -1,21 +1,21 @@
 package dev.belay.qemu.replica;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.model.RunRight;
+import dev.belay.os.Await;
 import dev.belay.qemu.guest.GuestCrashDetector;
 import dev.belay.qemu.guest.GuestPauseTracker;
 import dev.belay.qemu.guest.GuestStopMonitor;
 import dev.belay.qemu.guest.GuestSuspendHandler;
-import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ProcessId;
-import dev.belay.qemu.runtime.ReplicaFiles;
-import dev.belay.qemu.runtime.StuckQemu;
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.model.RunRight;
-import dev.belay.os.Await;
 import dev.belay.qemu.network.GuestNics;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.Manifest.Phase;
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.StuckQemu;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
@@ -91,7 +91,11 @@ public final class Replica {
                         () -> isRunning() && !isDetached(),
                         this::mayBePausedOnDiskError,
                         observer);
-        this.stopMonitor = new GuestStopMonitor(this::qmp, this::killAfterInternalError, guestEvents::tryHandleIoErrorPause);
+        this.stopMonitor =
+                new GuestStopMonitor(
+                        this::qmp,
+                        this::killAfterInternalError,
+                        guestEvents::tryHandleIoErrorPause);
         this.suspendHandler = new GuestSuspendHandler(manifest.runRight(), this::qmp);
         this.files = files;
         this.cleaner = cleaner;
@@ -169,7 +173,9 @@ public final class Replica {
                 runRight(),
                 isRunning(),
                 isRunning()
-                        ? (manifest.spec().runsOnXen() ? "its storage daemon" : manifest.mainProcessName())
+                        ? (manifest.spec().runsOnXen()
+                                        ? "its storage daemon"
+                                        : manifest.mainProcessName())
                                 + " has PID "
                                 + pid
                         : manifest.exitReason().orElse("not running"),
@@ -335,7 +341,8 @@ public final class Replica {
     /** Returns a user-facing description of any detected problem with the running guest. */
     public Optional<String> problem() {
         return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
-                ? guestEvents.problem()
+                ? guestEvents
+                        .problem()
                         .or(libvirt::externalChangeWarning)
                         .or(suspendHandler::problem)
                         .or(this::repairNetwork)
@@ -360,7 +367,9 @@ public final class Replica {
      * blocks.
      */
     private boolean mayBePausedOnDiskError() {
-        return guestStatus().filter(status -> !status.equals(GuestStopMonitor.STATUS_IO_ERROR)).isEmpty();
+        return guestStatus()
+                .filter(status -> !status.equals(GuestStopMonitor.STATUS_IO_ERROR))
+                .isEmpty();
     }
 
     /** Returns QEMU's run state, or empty if QEMU does not respond. This method blocks. */
@@ -371,7 +380,8 @@ public final class Replica {
         var client = qmp();
         try {
             return Optional.ofNullable(client)
-                    .map(connection -> Await.result(connection.execute("query-status", COMMAND_TIMEOUT)))
+                    .map(connection ->
+                            Await.result(connection.execute("query-status", COMMAND_TIMEOUT)))
                     .map(reply -> reply.path("status").asText());
         } catch (QmpException e) {
             return Optional.empty();
@@ -475,7 +485,8 @@ public final class Replica {
         exitMonitor.setKillReason("killed because its fast-path disk is not responding");
         stuckProcess.kill();
         abandonLocalDisks();
-        saveManifest(manifest.withQemu(new Manifest.WatchedProcess(ProcessId.NONE, ProcessId.NONE)));
+        saveManifest(
+                manifest.withQemu(new Manifest.WatchedProcess(ProcessId.NONE, ProcessId.NONE)));
         exitMonitor.checkExitAsync();
     }
 

@@ -1,14 +1,14 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.AccessGrant;
-import dev.belay.qemu.runtime.AccessGrants;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.PairAddress;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageDependencies;
-import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.AccessGrants;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -53,7 +53,9 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         var dependencies = ImageDependencies.of(settings, disk);
         dependencies.readableFiles().forEach(path -> grants.add(AccessGrant.read(path)));
         dependencies.writableFiles().forEach(path -> grants.add(AccessGrant.write(path)));
-        dependencies.servers().forEach(nbd -> grants.add(AccessGrant.connect(nbd.getHost(), nbd.getPort())));
+        dependencies
+                .servers()
+                .forEach(nbd -> grants.add(AccessGrant.connect(nbd.getHost(), nbd.getPort())));
         return grants;
     }
 
@@ -82,12 +84,17 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                         List.of(
                                 replica.files().cloudInitIso().toString(),
                                 settings.seekLibrary().toString()));
-        spec().boot().ifPresent(boot -> readablePaths.addAll(List.of(boot.kernel(), boot.initrd())));
+        spec().boot()
+                .ifPresent(boot -> readablePaths.addAll(List.of(boot.kernel(), boot.initrd())));
         spec().cdroms().forEach(drive -> drive.image().ifPresent(readablePaths::add));
-        settings.uefi().firmwareImage(spec().firmware()).map(Path::toString).ifPresent(readablePaths::add);
+        settings.uefi()
+                .firmwareImage(spec().firmware())
+                .map(Path::toString)
+                .ifPresent(readablePaths::add);
         return Stream.of(
                         readablePaths.stream().map(AccessGrant::read),
-                        Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net").map(AccessGrant::write),
+                        Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net")
+                                .map(AccessGrant::write),
                         spec().tpmDiskIndex().stream()
                                 .map(_ -> AccessGrant.socket(replica.files().tpmSocket())))
                 .flatMap(grants -> grants)
@@ -98,7 +105,11 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         var files = replica.files();
         var baseGrants = resyncGrants();
         baseGrants.add(AccessGrant.write(files.serialLog()));
-        Stream.of(files.qmpSocket(Role.QEMU), files.consoleSocket(), files.agentSocket(), files.vncSocket())
+        Stream.of(
+                        files.qmpSocket(Role.QEMU),
+                        files.consoleSocket(),
+                        files.agentSocket(),
+                        files.vncSocket())
                 .map(AccessGrant::socket)
                 .forEach(baseGrants::add);
         for (int nic = 0; nic < spec().nics().size(); nic++) {
@@ -106,20 +117,29 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
             baseGrants.add(AccessGrant.socket(files.filterSocket("out" + nic)));
             baseGrants.add(AccessGrant.socket(files.filterSocket("held" + nic)));
         }
-        spec().tpmDiskIndex().ifPresent(_ -> baseGrants.add(AccessGrant.socket(files.tpmExportSocket())));
+        spec().tpmDiskIndex()
+                .ifPresent(_ -> baseGrants.add(AccessGrant.socket(files.tpmExportSocket())));
         baseGrants.add(AccessGrant.connect(settings.nbdAddress(), replica.manifest().nbdPort()));
         var copyPaths = new DiskCopyPaths(settings);
         var epoch = replica.runRight().epoch();
         for (var diskIndex : spec().mirroredDiskIndexes()) {
-            baseGrants.add(AccessGrant.write(copyPaths.hiddenOverlay(spec().name(), spec().disks().get(diskIndex), epoch)));
-            baseGrants.add(AccessGrant.write(copyPaths.activeOverlay(spec().name(), spec().disks().get(diskIndex), epoch)));
+            baseGrants.add(
+                    AccessGrant.write(
+                            copyPaths.hiddenOverlay(
+                                    spec().name(), spec().disks().get(diskIndex), epoch)));
+            baseGrants.add(
+                    AccessGrant.write(
+                            copyPaths.activeOverlay(
+                                    spec().name(), spec().disks().get(diskIndex), epoch)));
         }
         return baseGrants;
     }
 
     private List<AccessGrant> resyncGrants() {
         var grants = new ArrayList<AccessGrant>();
-        spec().mirroredDiskIndexes().forEach(diskIndex -> grants.add(AccessGrant.write(replica.files().checksums(diskIndex))));
+        spec().mirroredDiskIndexes()
+                .forEach(diskIndex ->
+                        grants.add(AccessGrant.write(replica.files().checksums(diskIndex))));
         if (spec().isMirrored()) {
             grants.add(AccessGrant.write(new DiskCopyPaths(settings).flushCounter(spec().name())));
         }
@@ -131,9 +151,13 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         var ports =
                 Stream.concat(
                         Stream.of(peer.migrationPort(), peer.nbdPort()),
-                        peer.nics().stream().flatMap(nic -> Stream.of(nic.mirror(), nic.compare())));
+                        peer.nics().stream()
+                                .flatMap(nic -> Stream.of(nic.mirror(), nic.compare())));
         if (qemuGrants().isConfined()) {
-            qemuGrants().set(PEER_GROUP, ports.map(port -> AccessGrant.connect(peer.host(), port)).toList());
+            qemuGrants()
+                    .set(
+                            PEER_GROUP,
+                            ports.map(port -> AccessGrant.connect(peer.host(), port)).toList());
         }
     }
 

@@ -1,15 +1,15 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ProcessId;
-import dev.belay.qemu.runtime.ReplicaFiles;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -172,7 +172,8 @@ public final class ReplicaCleaner {
      * Works like {@link #killAndRemove}, but keeps {@code reusedTaps} for the VM's next start and
      * blocks their output.
      */
-    public void killAndRemoveExceptTaps(List<String> reusedTaps, ReplicaFiles files, Optional<Manifest> manifest)
+    public void killAndRemoveExceptTaps(
+            List<String> reusedTaps, ReplicaFiles files, Optional<Manifest> manifest)
             throws IOException {
         kill(files, manifest);
         if (manifest.isPresent()) {

@@ -1,9 +1,9 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.decision.VmInput.Cause;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
@@ -41,7 +41,11 @@ final class ReplicaExitMonitor {
     /** Present if Belay killed the replica on purpose. */
     private volatile Optional<String> killReason = Optional.empty();
 
-    ReplicaExitMonitor(Replica replica, ReplicaCleaner cleaner, GuestEventHandler guestEvents, Consumer<ReplicaEvent> observer) {
+    ReplicaExitMonitor(
+            Replica replica,
+            ReplicaCleaner cleaner,
+            GuestEventHandler guestEvents,
+            Consumer<ReplicaEvent> observer) {
         this.replica = replica;
         this.cleaner = cleaner;
         this.guestEvents = guestEvents;
@@ -84,7 +88,9 @@ final class ReplicaExitMonitor {
             return;
         }
         ProcessHandle.of(replica.mainProcess().orElseThrow().program().pid())
-                .ifPresentOrElse(handle -> handle.onExit().thenRun(this::checkExitAsync), this::checkExitAsync);
+                .ifPresentOrElse(
+                        handle -> handle.onExit().thenRun(this::checkExitAsync),
+                        this::checkExitAsync);
         Thread.ofVirtual().name("watch-" + replica.runRight().vm()).start(this::awaitWatchdogExit);
         if (replica.manifest().spec().runsOnXen()) {
             Thread.ofVirtual()
@@ -159,7 +165,9 @@ final class ReplicaExitMonitor {
         try {
             replica.awaitPairClosed();
             cleaner.removeResourcesExceptTaps(replica.manifest());
-            replica.saveManifest(replica.manifest().toEnded(replica.manifest().mainProcessName() + ": " + reason));
+            replica.saveManifest(
+                    replica.manifest()
+                            .toEnded(replica.manifest().mainProcessName() + ": " + reason));
             cleanedUp = true;
         } catch (IOException | RuntimeException e) {
             log.error("{}: cleanup failed", replica.runRight(), e);
@@ -192,7 +200,8 @@ final class ReplicaExitMonitor {
         // Count polls rather than time, because the whole machine may stall between two polls.
         for (int poll = 0; poll < MAX_EXIT_STATUS_POLLS; poll++) {
             var status =
-                    WatchdogStatus.read(replica.files().watchdogStatus(replica.manifest().mainRole()));
+                    WatchdogStatus.read(
+                            replica.files().watchdogStatus(replica.manifest().mainRole()));
             if (status.map(WatchdogStatus::hasExited).orElse(false)) {
                 return status;
             }

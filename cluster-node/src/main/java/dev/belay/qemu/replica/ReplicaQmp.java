@@ -35,7 +35,11 @@ public final class ReplicaQmp {
     private volatile @Nullable QmpClient qmp;
     private volatile @Nullable QmpClient storageQmp;
 
-    ReplicaQmp(Replica replica, ReplicaExitMonitor exitMonitor, GuestEventHandler guestEvents, GuestClock clock) {
+    ReplicaQmp(
+            Replica replica,
+            ReplicaExitMonitor exitMonitor,
+            GuestEventHandler guestEvents,
+            GuestClock clock) {
         this.replica = replica;
         this.exitMonitor = exitMonitor;
         this.guestEvents = guestEvents;
@@ -170,7 +174,9 @@ public final class ReplicaQmp {
             }
         } catch (QmpException e) {
             log.error(
-                    "{} is still running but not responding: {}", replica.runRight(), e.getMessage());
+                    "{} is still running but not responding: {}",
+                    replica.runRight(),
+                    e.getMessage());
             replica.watchMainProcess();
             Thread.ofVirtual().name("reconnect-" + replica.runRight().vm()).start(this::reconnect);
         }

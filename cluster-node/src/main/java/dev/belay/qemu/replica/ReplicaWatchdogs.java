@@ -1,9 +1,9 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.qemu.watchdog.Watchdog;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -102,7 +102,8 @@ public final class ReplicaWatchdogs {
      * would keep the disk locked. This method blocks.
      */
     public void enablePausing() {
-        boolean holdsDiskLock = !DiskFiles.writableSharedIndexes(replica.manifest().spec()).isEmpty();
+        boolean holdsDiskLock =
+                !DiskFiles.writableSharedIndexes(replica.manifest().spec()).isEmpty();
         if (!holdsDiskLock && !activeWatchdogs().stream().allMatch(Watchdog::enablePausing)) {
             log.warn(
                     "{} will be killed if its lease expires, because its watchdog cannot pause it",
@@ -126,6 +127,7 @@ public final class ReplicaWatchdogs {
     /**
      * Lets the replica run until the new lease's deadline, resuming it if necessary. The lease must
      * come from the cluster's quorum. This method does not block.
+     *
      * @param beforeResume called just before a paused replica is resumed
      */
     public void onLeaseGranted(long deadline, Runnable beforeResume) {
@@ -173,7 +175,8 @@ public final class ReplicaWatchdogs {
     private void onRunning() {
         if (resumeRequestedAt != 0) {
             log.info(
-                    "{} resumed after being paused while its server had no lease", replica.runRight());
+                    "{} resumed after being paused while its server had no lease",
+                    replica.runRight());
             resumeRequestedAt = 0;
         }
     }

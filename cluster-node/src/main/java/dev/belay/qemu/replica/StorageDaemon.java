@@ -2,11 +2,11 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -58,7 +58,10 @@ public final class StorageDaemon {
         for (var diskIndex : diskIndexes) {
             var disk = spec.disks().get(diskIndex);
             var path = files.file(spec.name(), disk, runRight.epoch());
-            var reply = send("block-export-add", exportArguments(runRight, spec, diskIndex).put("iothread", IOTHREAD));
+            var reply =
+                    send(
+                            "block-export-add",
+                            exportArguments(runRight, spec, diskIndex).put("iothread", IOTHREAD));
             // The export can also fail with a lock conflict: if another process is reading the
             // file, opening it succeeds but write access is denied.
             pendingExports.add(() -> awaitAdded(disk, path, reply));
@@ -86,6 +89,7 @@ public final class StorageDaemon {
     /**
      * Opens and exports the disks as soon as their locks are released. The NBD server must already
      * be listening. This method can be retried after a partial failure.
+     *
      * @param abortCheck runs before each retry, and throws to abort the wait
      */
     public void serveWhenUnlocked(
@@ -138,7 +142,8 @@ public final class StorageDaemon {
      * during a migration, but a file server may keep a failed server's lock for a minute.
      */
     private static void backOff(Duration elapsed) {
-        Await.sleepMillis(Math.clamp(elapsed.toMillis() / 20, Await.POLL_MILLIS, MAX_BACKOFF_MILLIS));
+        Await.sleepMillis(
+                Math.clamp(elapsed.toMillis() / 20, Await.POLL_MILLIS, MAX_BACKOFF_MILLIS));
     }
 
     private Set<String> queryNames(String query, String key) {
@@ -188,6 +193,7 @@ public final class StorageDaemon {
     /**
      * Adds a second export of a raw file, without locking the file. The guest can use this export
      * while the regular export is being reopened.
+     *
      * @param name the name of both the export and its block node
      */
     public void addUnlockedExport(String name, DiskSpec disk, Path path) {
@@ -208,7 +214,10 @@ public final class StorageDaemon {
     /** Replaces a disk's NBD export with a FUSE export that is mounted at {@code file}. */
     void exportAsFile(RunRight runRight, VmSpec spec, int diskIndex, Path file) {
         removeExport(QemuCommand.exportName(spec, diskIndex, runRight.epoch()), List.of());
-        var export = exportArguments(runRight, spec, diskIndex).put("type", "fuse").put("mountpoint", file.toString());
+        var export =
+                exportArguments(runRight, spec, diskIndex)
+                        .put("type", "fuse")
+                        .put("mountpoint", file.toString());
         export.remove("name");
         awaitAdded(spec.disks().get(diskIndex), file, send("block-export-add", export));
     }

@@ -1,12 +1,12 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Directories;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.TpmSlots;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.libvirt.DomainDefinition;
+import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -120,7 +120,8 @@ public final class TpmSaver {
     private void saveIfChanged() {
         try {
             // swtpm replaces the file at each change.
-            var attributes = Files.readAttributes(replica.files().tpmState(), BasicFileAttributes.class);
+            var attributes =
+                    Files.readAttributes(replica.files().tpmState(), BasicFileAttributes.class);
             var version = attributes.fileKey() + " " + attributes.lastModifiedTime();
             if (!version.equals(seenVersion)) {
                 save();

@@ -1,16 +1,16 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.ReplicaFiles;
-import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
-import dev.belay.os.Await;
 import dev.belay.qemu.host.XenHost;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.libvirt.StartDirectory;
 import dev.belay.qemu.libvirt.Virsh;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -84,7 +84,9 @@ public record XenGuest(Replica replica) {
             }
         } catch (IOException e) {
             log.warn(
-                    "{}: could not send the shutdown request: {}", replica.runRight(), e.getMessage());
+                    "{}: could not send the shutdown request: {}",
+                    replica.runRight(),
+                    e.getMessage());
         }
     }
 
@@ -129,7 +131,9 @@ public record XenGuest(Replica replica) {
                 var file = loop.resolve("loop/backing_file");
                 if (Files.exists(file)
                         && Files.readString(file).startsWith(directory.path() + "/")) {
-                    Tool.run(COMMAND_TIMEOUT, List.of("losetup", "--detach", "/dev/" + loop.getFileName()));
+                    Tool.run(
+                            COMMAND_TIMEOUT,
+                            List.of("losetup", "--detach", "/dev/" + loop.getFileName()));
                 }
             }
         }

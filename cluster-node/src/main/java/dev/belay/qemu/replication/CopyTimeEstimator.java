@@ -36,6 +36,7 @@ public final class CopyTimeEstimator {
 
     /**
      * Records progress and updates the estimate.
+     *
      * @param copiedBytes the bytes copied in the current stage
      * @param remainingBytes the bytes left in all stages
      * @param now the time on a monotonic clock
@@ -46,7 +47,8 @@ public final class CopyTimeEstimator {
             // A new stage has started. Keep the previous estimate until there are enough samples.
             samples.clear();
         }
-        if (samples.isEmpty() || now.minus(samples.getLast().time()).compareTo(SAMPLE_INTERVAL) >= 0) {
+        if (samples.isEmpty()
+                || now.minus(samples.getLast().time()).compareTo(SAMPLE_INTERVAL) >= 0) {
             samples.add(new Sample(now, copiedBytes));
         }
         while (now.minus(samples.getFirst().time()).compareTo(WINDOW) > 0) {

@@ -24,6 +24,7 @@ import org.slf4j.LoggerFactory;
  * therefore increments a counter, first on the peer and then on the primary, before the primary
  * stops tracking the flushed writes. A power cut preserves the peer's count, whereas a rollback
  * lowers it. All methods block.
+ *
  * @param files the primary's files
  * @param peerEpoch identifies the peer replica whose flushes are counted
  */
@@ -64,7 +65,12 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
     public void increment(PairAddress peerAddress) throws IOException {
         long nextCount = count() + 1;
         try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
-            export.write(0, ByteBuffer.allocate(RECORD_BYTES).putLong(peerEpoch.value()).putLong(nextCount).array());
+            export.write(
+                    0,
+                    ByteBuffer.allocate(RECORD_BYTES)
+                            .putLong(peerEpoch.value())
+                            .putLong(nextCount)
+                            .array());
             export.flush();
         } catch (NbdClient.UnknownExport e) {
             if (nextCount > 1) {
@@ -85,9 +91,11 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
             if (expectedCount == 0) {
                 return true;
             }
-            try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
+            try (var export =
+                    NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
                 var peerRecord = ByteBuffer.wrap(export.read(0, RECORD_BYTES));
-                if (peerRecord.getLong() == peerEpoch.value() && peerRecord.getLong() >= expectedCount) {
+                if (peerRecord.getLong() == peerEpoch.value()
+                        && peerRecord.getLong() >= expectedCount) {
                     return true;
                 }
             }
@@ -96,7 +104,11 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
                     files.vm(),
                     peerAddress.host());
         } catch (IOException e) {
-            log.warn("Could not check the age of the disks of {} on {}", files.vm(), peerAddress.host(), e);
+            log.warn(
+                    "Could not check the age of the disks of {} on {}",
+                    files.vm(),
+                    peerAddress.host(),
+                    e);
         }
         return false;
     }

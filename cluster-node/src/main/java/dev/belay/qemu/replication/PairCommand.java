@@ -1,16 +1,16 @@
 package dev.belay.qemu.replication;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -23,8 +23,8 @@ import java.util.Map;
  * secondary's epoch ({@code eS}), a replica number that is never reused.
  *
  * <p>The block graph depends on the role. In lockstep, the guest runs on both a primary and a
- * secondary. A mirrored guest runs on one server and also writes its disks to a mirror on the other.
- * A borrowing guest uses only the mirror's disks, because its local disks are outdated.
+ * secondary. A mirrored guest runs on one server and also writes its disks to a mirror on the
+ * other. A borrowing guest uses only the mirror's disks, because its local disks are outdated.
  *
  * <pre>
  *  primary    vd0 (raw) → qc0.eS (quorum, both) → own0.eS (nbd) → storage daemon
@@ -37,8 +37,9 @@ import java.util.Map;
  *
  * <p>The primary's writes reach the secondary's disk copy through the secondary's QEMU, which keeps
  * the old data in {@code hidden} until the next checkpoint. The secondary's own writes go to {@code
- * active}. Both disk copies therefore contain only the primary's writes. Each QEMU also has a direct
- * connection to its local disk copy (not shown), which stays idle until the pair is dissolved.
+ * active}. Both disk copies therefore contain only the primary's writes. Each QEMU also has a
+ * direct connection to its local disk copy (not shown), which stays idle until the pair is
+ * dissolved.
  */
 public final class PairCommand {
     private static final String EXPORT_PREFIX = "vd";
@@ -184,7 +185,13 @@ public final class PairCommand {
     }
 
     static List<String> secondaryNodeNames(int diskIndex) {
-        return List.of("colo" + diskIndex, "childs" + diskIndex, "active" + diskIndex, "hidden" + diskIndex, parentNodeName(diskIndex), checksumExportName(diskIndex));
+        return List.of(
+                "colo" + diskIndex,
+                "childs" + diskIndex,
+                "active" + diskIndex,
+                "hidden" + diskIndex,
+                parentNodeName(diskIndex),
+                checksumExportName(diskIndex));
     }
 
     /** Returns the primary's character devices that connect a NIC to the secondary. */
@@ -233,8 +240,9 @@ public final class PairCommand {
     /**
      * Returns the command line of a migration target, which has the same virtual hardware as the
      * source.
+     *
      * @param placeholderSizes maps disk index to size in bytes, for the disks that QEMU cannot open
-     * yet
+     *     yet
      */
     public static List<String> migrationTargetArgs(
             QemuSettings settings,
@@ -262,11 +270,15 @@ public final class PairCommand {
      * the disk open.
      */
     public static List<String> diskNodeArgs(
-            QemuSettings settings, Manifest manifest, Map<Integer, Long> placeholderSizes, int diskIndex) {
+            QemuSettings settings,
+            Manifest manifest,
+            Map<Integer, Long> placeholderSizes,
+            int diskIndex) {
         var size = placeholderSizes.get(diskIndex);
         var epoch = manifest.runRight().epoch();
         return size == null
-                ? QemuCommand.localDiskArgs(settings, epoch, manifest.spec(), diskIndex, manifest.nbdPort())
+                ? QemuCommand.localDiskArgs(
+                        settings, epoch, manifest.spec(), diskIndex, manifest.nbdPort())
                 : placeholderArgs(diskIndex, epoch, size);
     }
 
@@ -304,7 +316,9 @@ public final class PairCommand {
             if (disk.isTpm()) {
                 // Belay writes to this disk at arbitrary times, which would break QEMU's
                 // replication.
-                args.addAll(QemuCommand.topNodeArgs(diskIndex, QemuCommand.localCopyName(diskIndex, epoch)));
+                args.addAll(
+                        QemuCommand.topNodeArgs(
+                                diskIndex, QemuCommand.localCopyName(diskIndex, epoch)));
                 continue;
             }
             args.addAll(
@@ -330,7 +344,9 @@ public final class PairCommand {
                                     .put("mode", "secondary")
                                     .put("top-id", QemuCommand.topNodeName(diskIndex))
                                     .put("file", "active" + diskIndex)));
-            args.addAll(blockdevArgs(newQuorumNode("colo" + diskIndex, 1, List.of("childs" + diskIndex))));
+            args.addAll(
+                    blockdevArgs(
+                            newQuorumNode("colo" + diskIndex, 1, List.of("childs" + diskIndex))));
             args.addAll(QemuCommand.topNodeArgs(diskIndex, "colo" + diskIndex));
             args.addAll(QemuCommand.diskDeviceArgs(spec, diskIndex));
         }
@@ -345,15 +361,18 @@ public final class PairCommand {
         return List.of("-blockdev", node.toString());
     }
 
-    private static ObjectNode overlayNode(ReplicaFiles files, String name, Path file, String backingNode) {
+    private static ObjectNode overlayNode(
+            ReplicaFiles files, String name, Path file, String backingNode) {
         var node = QmpClient.arguments().put("driver", "qcow2").put("node-name", name);
         node.set("file", UnflushedOverlays.fileNode(files, name, file));
         return node.put("backing", backingNode);
     }
 
     private static List<String> secondaryFilterArgs(String host, int nic) {
-        var listenOptions = ",host=" + QemuCommand.escapeOption(host) + ",port=0,server=on,wait=off";
-        var filterOptions = ",id=%s-" + nic + ",netdev=hn" + nic + ",queue=%s,vnet_hdr_support=on%s";
+        var listenOptions =
+                ",host=" + QemuCommand.escapeOption(host) + ",port=0,server=on,wait=off";
+        var filterOptions =
+                ",id=%s-" + nic + ",netdev=hn" + nic + ",queue=%s,vnet_hdr_support=on%s";
         return List.of(
                 "-chardev",
                 "socket,id=red0-" + nic + listenOptions,
@@ -370,7 +389,8 @@ public final class PairCommand {
     // --- The primary's nodes -------------------------------------------------------------------
 
     public static ObjectNode remoteNode(String node, int diskIndex, PairAddress peerAddress) {
-        return QemuCommand.nbdNode(node, peerAddress.host(), peerAddress.nbdPort(), secondaryExportName(diskIndex));
+        return QemuCommand.nbdNode(
+                node, peerAddress.host(), peerAddress.nbdPort(), secondaryExportName(diskIndex));
     }
 
     /**
@@ -380,10 +400,14 @@ public final class PairCommand {
     public static ObjectNode mirrorNode(
             String node, Manifest primary, int diskIndex, Epoch epoch, PairAddress peerAddress) {
         return QemuCommand.nbdNode(
-                node, peerAddress.host(), peerAddress.nbdPort(), QemuCommand.exportName(primary.spec(), diskIndex, epoch));
+                node,
+                peerAddress.host(),
+                peerAddress.nbdPort(),
+                QemuCommand.exportName(primary.spec(), diskIndex, epoch));
     }
 
-    public static ObjectNode localNode(QemuSettings settings, Manifest primary, int diskIndex, Epoch epoch) {
+    public static ObjectNode localNode(
+            QemuSettings settings, Manifest primary, int diskIndex, Epoch epoch) {
         return QemuCommand.localNode(
                 localNodeName(diskIndex, epoch),
                 settings,
@@ -406,7 +430,11 @@ public final class PairCommand {
      * threshold of one, the guest would continue alone before the cluster has allowed that.
      */
     public static ObjectNode quorumNode(int diskIndex, Epoch epoch, String peerNode) {
-        return newQuorumNode(quorumNodeName(diskIndex, epoch), 2, List.of(localNodeName(diskIndex, epoch), peerNode)).put("discard", "unmap");
+        return newQuorumNode(
+                        quorumNodeName(diskIndex, epoch),
+                        2,
+                        List.of(localNodeName(diskIndex, epoch), peerNode))
+                .put("discard", "unmap");
     }
 
     private static ObjectNode newQuorumNode(String name, int threshold, List<String> children) {

@@ -48,6 +48,7 @@ public final class PairQmp {
 
     /**
      * Creates an instance with the default timeout.
+     *
      * @param client supplies the replica's current connection
      */
     public PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client) {
@@ -198,7 +199,8 @@ public final class PairQmp {
     public boolean isVersionAtLeast(int major, int minor) {
         var version = run("query-version").path("qemu");
         int actualMajor = version.path("major").asInt();
-        return actualMajor > major || (actualMajor == major && version.path("minor").asInt() >= minor);
+        return actualMajor > major
+                || (actualMajor == major && version.path("minor").asInt() >= minor);
     }
 
     /**
@@ -208,7 +210,9 @@ public final class PairQmp {
      */
     public static boolean areOverlaysMerged(Map<String, Map<String, String>> nodes, int diskIndex) {
         var children = nodes.get("childs" + diskIndex);
-        return children == null || List.copyOf(children.values()).equals(List.of(PairCommand.parentNodeName(diskIndex)));
+        return children == null
+                || List.copyOf(children.values())
+                        .equals(List.of(PairCommand.parentNodeName(diskIndex)));
     }
 
     /**
@@ -287,7 +291,8 @@ public final class PairQmp {
     }
 
     /** Atomically merges bitmaps of one node into a bitmap of another node. */
-    public void mergeBitmaps(String sourceNode, List<String> sourceBitmaps, String targetNode, String targetBitmap) {
+    public void mergeBitmaps(
+            String sourceNode, List<String> sourceBitmaps, String targetNode, String targetBitmap) {
         var arguments = QmpClient.arguments().put("node", targetNode).put("target", targetBitmap);
         var sources = arguments.putArray("bitmaps");
         sourceBitmaps.forEach(name -> sources.add(bitmapRef(sourceNode, name)));
@@ -319,7 +324,8 @@ public final class PairQmp {
     /** Maps each character device in the reply to its filename, which describes its endpoint. */
     public static Map<String, String> chardevs(JsonNode reply) {
         var filenames = new HashMap<String, String>();
-        reply.forEach(info -> filenames.put(info.path("label").asText(), info.path("filename").asText()));
+        reply.forEach(
+                info -> filenames.put(info.path("label").asText(), info.path("filename").asText()));
         return filenames;
     }
 

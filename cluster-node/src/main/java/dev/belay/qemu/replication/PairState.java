@@ -1,8 +1,8 @@
 package dev.belay.qemu.replication;
 
-import dev.belay.model.WireName;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
+import dev.belay.model.WireName;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -14,14 +14,19 @@ import java.util.Optional;
  * A replica's role in a pair, which consists of two replicas (processes of one VM) on different
  * servers. The state is stored in a file, so that it survives a node restart. A standalone replica
  * has no such file.
+ *
  * @param address the address on which the secondary listens
  * @param lockstepCommitted whether the cluster has committed that the pair is in lockstep
- * (safety.md 14)
+ *     (safety.md 14)
  * @param keepAliveDeadline the end of the grace period that lets this replica keep running during a
- * node restart, in CLOCK_BOOTTIME nanoseconds. The peer may have a grace period too.
+ *     node restart, in CLOCK_BOOTTIME nanoseconds. The peer may have a grace period too.
  */
 public record PairState(
-        Stage stage, @WireName("partner") RunRight peer, @WireName("at") PairAddress address, @WireName("stored") boolean lockstepCommitted, @WireName("keptUntil") long keepAliveDeadline) {
+        Stage stage,
+        @WireName("partner") RunRight peer,
+        @WireName("at") PairAddress address,
+        @WireName("stored") boolean lockstepCommitted,
+        @WireName("keptUntil") long keepAliveDeadline) {
 
     /** Creates the state of a pair that has not reached lockstep. */
     public PairState(Stage stage, RunRight peer, PairAddress address) {
@@ -98,7 +103,8 @@ public record PairState(
 
     public static Optional<PairState> read(ReplicaFiles files) throws IOException {
         return Files.exists(files.pairState())
-                ? Optional.of(StoredJson.MAPPER.readValue(files.pairState().toFile(), PairState.class))
+                ? Optional.of(
+                        StoredJson.MAPPER.readValue(files.pairState().toFile(), PairState.class))
                 : Optional.empty();
     }
 

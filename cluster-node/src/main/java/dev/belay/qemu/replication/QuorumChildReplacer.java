@@ -17,6 +17,7 @@ public final class QuorumChildReplacer {
 
     /**
      * Replaces the lost child. This method can be retried after a failure.
+     *
      * @param nodes a current result of {@link PairQmp#nodes}
      * @param isLost selects lost children by node name
      */
@@ -28,7 +29,9 @@ public final class QuorumChildReplacer {
             Predicate<String> isLost) {
         var quorum = PairCommand.quorumNodeName(diskIndex, peerEpoch);
         var placeholder = PairCommand.placeholderNodeName(diskIndex, peerEpoch);
-        PairCommand.placeholderNodes(diskIndex, peerEpoch, qmp.size(QemuCommand.topNodeName(diskIndex))).stream()
+        PairCommand.placeholderNodes(
+                        diskIndex, peerEpoch, qmp.size(QemuCommand.topNodeName(diskIndex)))
+                .stream()
                 .filter(node -> !nodes.containsKey(node.path("node-name").asText()))
                 .forEach(node -> qmp.run("blockdev-add", node));
         var children = nodes.getOrDefault(quorum, Map.of());

@@ -20,10 +20,12 @@ public final class SyncProgressTracker {
 
     /**
      * Creates a tracker.
+     *
      * @param stallTimeout how long the copy may make no progress
      * @param laterStageBytes the bytes that remain to be copied after this stage
      */
-    public SyncProgressTracker(SyncStage stage, Duration stallTimeout, SyncContext context, long laterStageBytes) {
+    public SyncProgressTracker(
+            SyncStage stage, Duration stallTimeout, SyncContext context, long laterStageBytes) {
         this.stage = stage;
         this.stallTimeout = stallTimeout;
         this.context = context;
@@ -55,10 +57,15 @@ public final class SyncProgressTracker {
     /**
      * Records the progress of work that can advance without copying bytes, such as skipping the
      * holes in a sparse file.
+     *
      * @param position a value that changes whenever the work advances; used only to detect stalls
      */
     public void recordProgress(long position, long doneBytes, long remainingBytes) {
-        context.estimator().recordProgress(doneBytes, remainingBytes + laterStageBytes, Duration.ofNanos(System.nanoTime()));
+        context.estimator()
+                .recordProgress(
+                        doneBytes,
+                        remainingBytes + laterStageBytes,
+                        Duration.ofNanos(System.nanoTime()));
         if (!isAdvancing(position)) {
             throw new HypervisorException(
                     "the copy made no progress for " + stallTimeout.toSeconds() + " s", true);

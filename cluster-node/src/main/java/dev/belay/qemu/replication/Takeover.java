@@ -1,18 +1,18 @@
 package dev.belay.qemu.replication;
 
 import dev.belay.decision.VmInput.Timing;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.host.LapTimer;
-import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -89,9 +89,14 @@ public final class Takeover {
 
     /**
      * Creates a takeover without starting it.
+     *
      * @param lockstepObserved whether QEMU has reported to this process that it is in lockstep
      */
-    public Takeover(Replica replica, PairQmp qmp, DiskCopyFiles diskCopies, BooleanSupplier lockstepObserved) {
+    public Takeover(
+            Replica replica,
+            PairQmp qmp,
+            DiskCopyFiles diskCopies,
+            BooleanSupplier lockstepObserved) {
         this.replica = replica;
         this.qmp = qmp;
         this.diskCopies = diskCopies;
@@ -137,7 +142,8 @@ public final class Takeover {
         GuestPriority.boost(replica);
         var longTimeoutQmp = qmp.withTimeout(TAKEOVER_TIMEOUT);
         // Only this class ends lockstep, so the first attempt need not query QEMU.
-        var merge = new OverlayMerge(longTimeoutQmp, !hasStarted && lockstepObserved.getAsBoolean());
+        var merge =
+                new OverlayMerge(longTimeoutQmp, !hasStarted && lockstepObserved.getAsBoolean());
         hasStarted = true;
         lockOutPrimary(longTimeoutQmp);
         // This must follow the lockout, because enabling flushes waits for the requests in flight,
@@ -160,6 +166,7 @@ public final class Takeover {
     /**
      * Completes the takeover after the cluster has selected this replica. This method can be
      * retried after a failure.
+     *
      * @param unblockOutput unblocks the guest's network output
      */
     public List<Timing> finish(Await.Step unblockOutput) throws IOException {
@@ -298,7 +305,9 @@ public final class Takeover {
         qmp.removeChardevs(idsForAllNics(PairCommand::secondaryChardevs));
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             var localNode = QemuCommand.localCopyName(diskIndex, replica.runRight().epoch());
-            if (!qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(localNode)) {
+            if (!qmp.nodes()
+                    .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
+                    .containsValue(localNode)) {
                 qmp.reopen(diskIndex, localNode);
             }
             qmp.deleteNodes(PairCommand.secondaryNodeNames(diskIndex));
@@ -338,7 +347,9 @@ public final class Takeover {
         }
 
         private Stream<DiskSpec> disks(IntPredicate filter) {
-            return spec.checkpointedDiskIndexes().stream().filter(filter::test).map(spec.disks()::get);
+            return spec.checkpointedDiskIndexes().stream()
+                    .filter(filter::test)
+                    .map(spec.disks()::get);
         }
 
         /**
@@ -367,7 +378,8 @@ public final class Takeover {
                     throw exitedException();
                 }
                 var nodes = qmp.nodes();
-                for (var disk : disks(diskIndex -> PairQmp.areOverlaysMerged(nodes, diskIndex)).toList()) {
+                for (var disk :
+                        disks(diskIndex -> PairQmp.areOverlaysMerged(nodes, diskIndex)).toList()) {
                     if (unmergedDisks.remove(disk.name())) {
                         diskCopies.markMerged(spec.name(), epoch, disk);
                     }
@@ -394,7 +406,9 @@ public final class Takeover {
          * the replica cannot get a new secondary.
          */
         private void blockIfMergeFailed() {
-            for (var nextLog = TimeMark.now(); !unmergedDisks.isEmpty(); Await.sleepMillis(Await.POLL_MILLIS)) {
+            for (var nextLog = TimeMark.now();
+                    !unmergedDisks.isEmpty();
+                    Await.sleepMillis(Await.POLL_MILLIS)) {
                 if (!replica.isRunning()) {
                     throw exitedException();
                 }

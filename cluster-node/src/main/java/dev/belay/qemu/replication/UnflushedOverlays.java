@@ -41,26 +41,32 @@ public final class UnflushedOverlays {
 
     /** Returns the file node for the named overlay. */
     static ObjectNode fileNode(ReplicaFiles files, String overlay, Path file) {
-        return Files.exists(files.unflushedMarker()) ? namedFileNode(overlay, file, true) : plainFileNode(file);
+        return Files.exists(files.unflushedMarker())
+                ? namedFileNode(overlay, file, true)
+                : plainFileNode(file);
     }
 
     /**
      * Makes all past writes durable and enables future flushes. This method blocks and is
      * idempotent.
      */
-    static void enableFlushes(Replica replica, DiskCopyPaths paths, PairQmp qmp) throws IOException {
+    static void enableFlushes(Replica replica, DiskCopyPaths paths, PairQmp qmp)
+            throws IOException {
         var spec = replica.manifest().spec();
-        if (spec.checkpointedDiskIndexes().isEmpty() || Files.notExists(replica.files().unflushedMarker())) {
+        if (spec.checkpointedDiskIndexes().isEmpty()
+                || Files.notExists(replica.files().unflushedMarker())) {
             return;
         }
         var overlays = new LinkedHashMap<String, Path>();
         for (int diskIndex : spec.checkpointedDiskIndexes()) {
             overlays.put(
                     "hidden" + diskIndex,
-                    paths.hiddenOverlay(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
+                    paths.hiddenOverlay(
+                            spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
             overlays.put(
                     "active" + diskIndex,
-                    paths.activeOverlay(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
+                    paths.activeOverlay(
+                            spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
         }
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");

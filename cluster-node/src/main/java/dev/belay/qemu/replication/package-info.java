@@ -1,4 +1,6 @@
-/** QEMU commands, stored state and progress reports that mirroring, migration and lockstep share. */
+/**
+ * QEMU commands, stored state and progress reports that mirroring, migration and lockstep share.
+ */
 @NullMarked
 package dev.belay.qemu.replication;
 

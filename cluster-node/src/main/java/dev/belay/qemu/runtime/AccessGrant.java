@@ -18,6 +18,7 @@ public record AccessGrant(String kind, String target) {
 
     /**
      * Allows reading a file.
+     *
      * @param path the exact string that QEMU will use to open the file
      */
     public static AccessGrant read(String path) {

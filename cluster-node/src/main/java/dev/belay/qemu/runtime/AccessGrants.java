@@ -37,6 +37,7 @@ public record AccessGrants(Path file) {
 
     /**
      * Replaces the grants for one purpose. Files and connections that are open stay usable.
+     *
      * @param purpose a label without spaces
      */
     public void set(String purpose, List<AccessGrant> grants) {
@@ -51,7 +52,8 @@ public record AccessGrants(Path file) {
                                         String.join(" ", purpose, grant.kind(), grant.target()));
                 var tempFile = file.resolveSibling(file.getFileName() + ".tmp");
                 Files.writeString(
-                        tempFile, Stream.concat(keptEntries, newEntries).collect(Collectors.joining("\0")));
+                        tempFile,
+                        Stream.concat(keptEntries, newEntries).collect(Collectors.joining("\0")));
                 Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
             } catch (NoSuchFileException _) {
                 // The process is not confined, or has exited.

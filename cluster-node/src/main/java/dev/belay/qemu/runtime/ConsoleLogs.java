@@ -26,7 +26,8 @@ public final class ConsoleLogs {
     /** Saved logs are stored on a RAM-backed file system. */
     private static final int MAX_SAVED_LOGS = 64;
 
-    private static final Pattern SAVED_LOG_NAME = Pattern.compile("([a-z][a-z0-9-]{0,39})\\.e(\\d{1,18})");
+    private static final Pattern SAVED_LOG_NAME =
+            Pattern.compile("([a-z][a-z0-9-]{0,39})\\.e(\\d{1,18})");
 
     private ConsoleLogs() {}
 
@@ -47,7 +48,10 @@ public final class ConsoleLogs {
         var savedLogs = listSavedLogs(savedLogsDir(runDir), vm);
         return savedLogs.isEmpty()
                 ? Optional.empty()
-                : Optional.of(toConsoleLog(parseEpoch(savedLogs.getFirst()), Files.readAllBytes(savedLogs.getFirst())));
+                : Optional.of(
+                        toConsoleLog(
+                                parseEpoch(savedLogs.getFirst()),
+                                Files.readAllBytes(savedLogs.getFirst())));
     }
 
     /**
@@ -80,7 +84,8 @@ public final class ConsoleLogs {
             }
         }
         var savedLogs = listSavedLogs(directory, Optional.empty());
-        for (var file : savedLogs.subList(Math.min(MAX_SAVED_LOGS, savedLogs.size()), savedLogs.size())) {
+        for (var file :
+                savedLogs.subList(Math.min(MAX_SAVED_LOGS, savedLogs.size()), savedLogs.size())) {
             Files.deleteIfExists(file);
         }
     }
@@ -103,7 +108,8 @@ public final class ConsoleLogs {
     }
 
     /** Lists the saved logs, newest first. */
-    private static List<Path> listSavedLogs(Path directory, Optional<VmName> vm) throws IOException {
+    private static List<Path> listSavedLogs(Path directory, Optional<VmName> vm)
+            throws IOException {
         if (!Files.isDirectory(directory)) {
             return List.of();
         }
@@ -135,8 +141,12 @@ public final class ConsoleLogs {
         if (tail.length == ConsoleLog.MAX_BYTES) {
             return tail;
         }
-        var rotatedTail = readTail(ReplicaLogRotator.rotatedFile(log), ConsoleLog.MAX_BYTES - tail.length);
-        return ByteBuffer.allocate(rotatedTail.length + tail.length).put(rotatedTail).put(tail).array();
+        var rotatedTail =
+                readTail(ReplicaLogRotator.rotatedFile(log), ConsoleLog.MAX_BYTES - tail.length);
+        return ByteBuffer.allocate(rotatedTail.length + tail.length)
+                .put(rotatedTail)
+                .put(tail)
+                .array();
     }
 
     private static byte[] readTail(Path file, int maxBytes) throws IOException {

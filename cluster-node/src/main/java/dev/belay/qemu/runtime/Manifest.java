@@ -1,7 +1,7 @@
 package dev.belay.qemu.runtime;
 
-import dev.belay.model.WireName;
 import dev.belay.model.RunRight;
+import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.StoredJson;
@@ -21,6 +21,7 @@ import java.util.Optional;
  *
  * <p>The manifest is written before any resource is created, and deleted after all are released.
  * Belay can therefore find them all after a crash.
+ *
  * @param bootId the kernel's boot ID when the processes were started
  * @param qemu empty if QEMU has not started yet or the replica is a mirror
  * @param storage the storage daemon; empty until it has started, or if there are no disks
@@ -161,13 +162,18 @@ public record Manifest(
     }
 
     public Manifest toEnded(String reason) {
-        return ManifestBuilder.builder(this).phase(Phase.ENDED).exitReason(Optional.of(reason)).build();
+        return ManifestBuilder.builder(this)
+                .phase(Phase.ENDED)
+                .exitReason(Optional.of(reason))
+                .build();
     }
 
     public static Optional<Manifest> read(Path file) throws IOException {
         return Files.exists(file)
                 ? Optional.of(
-                        StoredJson.MAPPER.readValue(file.toFile(), Manifest.class).withoutStaleProcesses())
+                        StoredJson.MAPPER
+                                .readValue(file.toFile(), Manifest.class)
+                                .withoutStaleProcesses())
                 : Optional.empty();
     }
 

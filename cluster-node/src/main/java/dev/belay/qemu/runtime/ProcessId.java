@@ -9,6 +9,7 @@ import java.util.Optional;
 /**
  * Uniquely identifies a process within one boot. The start time is included because PIDs are
  * reused.
+ *
  * @param startTicks field 22 of {@code /proc/<pid>/stat}
  */
 public record ProcessId(long pid, long startTicks) {
@@ -19,7 +20,8 @@ public record ProcessId(long pid, long startTicks) {
     private static final int START_TICKS_FIELD = 19;
 
     public static Optional<ProcessId> of(long pid) {
-        return readStat(pid).map(fields -> new ProcessId(pid, Long.parseLong(fields[START_TICKS_FIELD])));
+        return readStat(pid)
+                .map(fields -> new ProcessId(pid, Long.parseLong(fields[START_TICKS_FIELD])));
     }
 
     /** Returns true if any thread of the process has not exited yet. */

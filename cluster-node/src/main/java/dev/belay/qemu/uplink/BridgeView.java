@@ -15,6 +15,7 @@ import java.util.stream.Collectors;
  * Derives the state of this server's bridges and their uplinks from a snapshot of its network
  * devices. An uplink connects a bridge to the client network. In an uplink failover, guests use
  * another server's uplink through a tunnel.
+ *
  * @param links all network devices of this server
  * @param configuredUplinks the configured uplink name, by bridge
  * @param clusterLink the device that has this server's cluster address, if found
@@ -42,6 +43,7 @@ public record BridgeView(
 
     /**
      * Returns the device that connects to the cluster network.
+     *
      * @param addressOwnerIndexes the indexes of the devices that have this server's cluster address
      */
     static Optional<Link> findClusterLink(List<Link> links, List<Integer> addressOwnerIndexes) {
@@ -113,7 +115,12 @@ public record BridgeView(
                                         ? "the gateway is not responding on " + port.get().name()
                                         : "";
         return new Uplink(
-                name, health, reason, inUse, Boolean.TRUE.equals(gatewayReachability.get(name)), failoverBlocker(bridge));
+                name,
+                health,
+                reason,
+                inUse,
+                Boolean.TRUE.equals(gatewayReachability.get(name)),
+                failoverBlocker(bridge));
     }
 
     /**
@@ -126,7 +133,9 @@ public record BridgeView(
 
     private String unknownUplinkMessage(Link bridge) {
         var candidates =
-                uplinkCandidates(bridge).stream().map(Link::name).collect(Collectors.joining(" or "));
+                uplinkCandidates(bridge).stream()
+                        .map(Link::name)
+                        .collect(Collectors.joining(" or "));
         return "cannot determine which port of %s is the uplink%s; set it in belay.uplinks"
                 .formatted(bridge.name(), candidates.isEmpty() ? "" : ": " + candidates);
     }
@@ -174,7 +183,10 @@ public record BridgeView(
             if (link.index() == bridge.index() || link.masterIndex() == bridge.index()) {
                 return true;
             }
-            current = links.stream().filter(parent -> parent.index() == link.parentIndex()).findFirst();
+            current =
+                    links.stream()
+                            .filter(parent -> parent.index() == link.parentIndex())
+                            .findFirst();
         }
         return false;
     }

@@ -1,9 +1,9 @@
 package dev.belay.qemu.uplink;
 
 import dev.belay.os.Await;
-import dev.belay.qemu.network.SocketArpProbe;
 import dev.belay.qemu.network.ArpProbe;
 import dev.belay.qemu.network.Link;
+import dev.belay.qemu.network.SocketArpProbe;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
@@ -58,11 +58,15 @@ final class GatewayMonitor implements AutoCloseable {
 
     /**
      * Creates a monitor.
+     *
      * @param configuredGateways the configured gateways by bridge; other bridges use their default
-     * route
+     *     route
      * @param onChange runs when a gateway stops or starts responding
      */
-    GatewayMonitor(Map<String, String> configuredGateways, Supplier<BridgeView> viewSupplier, Runnable onChange) {
+    GatewayMonitor(
+            Map<String, String> configuredGateways,
+            Supplier<BridgeView> viewSupplier,
+            Runnable onChange) {
         this.configuredGateways = configuredGateways;
         this.viewSupplier = viewSupplier;
         this.onChange = onChange;
@@ -101,7 +105,8 @@ final class GatewayMonitor implements AutoCloseable {
             awaitReplies.run();
             probes.forEach(this::recordResult);
             var newReachability = new HashMap<String, Boolean>();
-            missedProbes.forEach((bridge, missedCount) -> newReachability.put(bridge, missedCount < MAX_MISSED_PROBES));
+            missedProbes.forEach((bridge, missedCount) ->
+                    newReachability.put(bridge, missedCount < MAX_MISSED_PROBES));
             if (!newReachability.equals(reachability)) {
                 reachability = Map.copyOf(newReachability);
                 onChange.run();
@@ -131,7 +136,8 @@ final class GatewayMonitor implements AutoCloseable {
             if (probe.hasReply()) {
                 missedProbes.put(bridge, 0);
             } else {
-                missedProbes.computeIfPresent(bridge, (_, missedCount) -> Math.min(missedCount + 1, MAX_MISSED_PROBES));
+                missedProbes.computeIfPresent(
+                        bridge, (_, missedCount) -> Math.min(missedCount + 1, MAX_MISSED_PROBES));
             }
         } catch (IOException e) {
             log.debug("Could not read the reply from the gateway of {}", bridge, e);
@@ -146,7 +152,8 @@ final class GatewayMonitor implements AutoCloseable {
         try (var routes = Files.lines(ROUTES)) {
             return routes.map(line -> line.split("\\s+"))
                     .filter(fields -> fields.length > 2)
-                    .filter(fields -> fields[0].equals(bridge) && fields[1].equals(UNSPECIFIED_ADDRESS))
+                    .filter(fields ->
+                            fields[0].equals(bridge) && fields[1].equals(UNSPECIFIED_ADDRESS))
                     .map(fields -> fields[2])
                     .filter(gateway -> !gateway.equals(UNSPECIFIED_ADDRESS))
                     .findFirst()

@@ -1,12 +1,12 @@
 package dev.belay.qemu.uplink;
 
-import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.Uplink;
+import dev.belay.decision.server.UplinkFailover;
 import dev.belay.model.ServerName;
 import dev.belay.qemu.network.Link;
 import dev.belay.qemu.network.LinkEditor;
-import dev.belay.qemu.network.LinkTable;
 import dev.belay.qemu.network.LinkMonitor;
+import dev.belay.qemu.network.LinkTable;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
 import dev.belay.replica.HypervisorException;
@@ -57,10 +57,12 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     private static final Pattern ALIAS_PATTERN =
             Pattern.compile(
                     "belay-detour (\\S+) ([a-z][a-z0-9-]{0,39}) ([a-z][a-z0-9-]{0,39}) ([0-9]{1,8})");
-    private static final Path BRIDGE_NETFILTER_SYSCTL = Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
+    private static final Path BRIDGE_NETFILTER_SYSCTL =
+            Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
 
     /**
      * The configuration of uplink failover.
+     *
      * @param uplinks the uplink port by bridge; detected for unlisted bridges
      * @param gateways the gateway by bridge; detected for unlisted bridges
      * @param address returns a server's address on the cluster network
@@ -86,15 +88,17 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
 
     /**
      * Starts monitoring the uplinks.
+     *
      * @param announceGuests makes all local guests announce their location to the switches
      * @param threadFactory creates threads in this server's network namespace; they must be
-     * platform threads, because they may block in the kernel
+     *     platform threads, because they may block in the kernel
      */
     public KernelUplinks(Settings settings, Runnable announceGuests, ThreadFactory threadFactory) {
         this.settings = settings;
         this.announceGuests = announceGuests;
         this.executor = Executors.newSingleThreadExecutor(threadFactory);
-        this.gatewayMonitor = new GatewayMonitor(settings.gateways(), () -> view, this::onGatewaysChanged);
+        this.gatewayMonitor =
+                new GatewayMonitor(settings.gateways(), () -> view, this::onGatewaysChanged);
         this.view = buildView(List.of());
         gatewayMonitor.start(threadFactory);
         this.linkMonitor =
@@ -245,7 +249,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     private static String alias(UplinkFailover failover) {
-        return ALIAS_FORMAT.formatted(failover.bridge(), failover.from(), failover.through(), failover.tunnelId());
+        return ALIAS_FORMAT.formatted(
+                failover.bridge(), failover.from(), failover.through(), failover.tunnelId());
     }
 
     @Override
@@ -267,18 +272,30 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
      * Creates the failover bridge and its tunnel if they are missing, and returns the bridge's
      * index.
      */
-    private int ensureFailoverBridge(BridgeView snapshot, LinkEditor editor, UplinkFailover failover) throws IOException {
+    private int ensureFailoverBridge(
+            BridgeView snapshot, LinkEditor editor, UplinkFailover failover) throws IOException {
         var bridge = requireEligibleBridge(snapshot, failover.bridge());
         var failoverBridge = settings.names().failoverBridge(failover.bridge());
         if (snapshot.link(failoverBridge).isEmpty()) {
             editor.createBridge(failoverBridge, Taps.macAddress(failoverBridge), bridge.mtu());
             editor.bringUp(failoverBridge);
         }
-        int index = snapshot.link(failoverBridge).or(() -> findCreatedLink(failoverBridge)).map(Link::index).orElseThrow();
+        int index =
+                snapshot.link(failoverBridge)
+                        .or(() -> findCreatedLink(failoverBridge))
+                        .map(Link::index)
+                        .orElseThrow();
         var tunnel = settings.names().borrowerTunnel(failover.bridge());
         var existingTunnel = snapshot.link(tunnel);
         if (existingTunnel.filter(link -> belongsTo(link, failover)).isEmpty()) {
-            createTunnel(editor, existingTunnel, tunnel, index, bridge.mtu(), failover, failover.through());
+            createTunnel(
+                    editor,
+                    existingTunnel,
+                    tunnel,
+                    index,
+                    bridge.mtu(),
+                    failover,
+                    failover.through());
         }
         return index;
     }
@@ -319,9 +336,18 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
             var bridge = requireEligibleBridge(snapshot, failover.bridge());
             var tunnelName = settings.names().lenderTunnel(failover.bridge(), failover.from());
             var existingTunnel = snapshot.link(tunnelName);
-            if (existingTunnel.filter(link -> belongsTo(link, failover) && link.masterIndex() == bridge.index())
+            if (existingTunnel
+                    .filter(link ->
+                            belongsTo(link, failover) && link.masterIndex() == bridge.index())
                     .isEmpty()) {
-                createTunnel(editor, existingTunnel, tunnelName, bridge.index(), bridge.mtu(), failover, failover.from());
+                createTunnel(
+                        editor,
+                        existingTunnel,
+                        tunnelName,
+                        bridge.index(),
+                        bridge.mtu(),
+                        failover,
+                        failover.from());
             }
         });
     }
@@ -329,7 +355,9 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     @Override
     public CompletionStage<Void> endLoan(UplinkFailover failover) {
         return submitChange((snapshot, editor) -> {
-            var tunnel = snapshot.link(settings.names().lenderTunnel(failover.bridge(), failover.from()));
+            var tunnel =
+                    snapshot.link(
+                            settings.names().lenderTunnel(failover.bridge(), failover.from()));
             if (tunnel.filter(link -> belongsTo(link, failover)).isPresent()) {
                 editor.delete(tunnel.get());
             }
@@ -343,7 +371,9 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                 .orElseThrow(() ->
                         new HypervisorException(
                                 "Uplink failover is not possible: "
-                                        + snapshot.uplink(bridge).failoverBlocker().orElse("no bridge"),
+                                        + snapshot.uplink(bridge)
+                                                .failoverBlocker()
+                                                .orElse("no bridge"),
                                 true));
     }
 
@@ -387,7 +417,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         }
         firewallChecked = true;
         try {
-            if (Files.exists(BRIDGE_NETFILTER_SYSCTL) && Files.readString(BRIDGE_NETFILTER_SYSCTL).strip().equals("1")) {
+            if (Files.exists(BRIDGE_NETFILTER_SYSCTL)
+                    && Files.readString(BRIDGE_NETFILTER_SYSCTL).strip().equals("1")) {
                 log.warn(
                         "iptables filters bridged traffic on this server (bridge-nf-call-iptables, as used by Docker). Make sure the FORWARD rules allow VM traffic on all bridges");
             }

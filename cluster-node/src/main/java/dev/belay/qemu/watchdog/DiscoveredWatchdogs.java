@@ -1,9 +1,9 @@
 package dev.belay.qemu.watchdog;
 
-import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ReplicaFiles;
 import com.fasterxml.jackson.core.JsonFactory;
 import dev.belay.model.Incarnation;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -55,7 +55,9 @@ public final class DiscoveredWatchdogs {
             log.debug("Cannot scan the manifest in {}", files.dir(), e);
             return Optional.empty();
         }
-        return isRunning ? Optional.of(new DiscoveredWatchdogs(files, incarnation)) : Optional.empty();
+        return isRunning
+                ? Optional.of(new DiscoveredWatchdogs(files, incarnation))
+                : Optional.empty();
     }
 
     public Incarnation incarnation() {

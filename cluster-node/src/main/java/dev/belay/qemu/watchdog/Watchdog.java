@@ -1,11 +1,11 @@
 package dev.belay.qemu.watchdog;
 
-import dev.belay.qemu.runtime.ProcessId;
-import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpLineReader;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -85,6 +85,7 @@ public final class Watchdog {
     /**
      * Returns true if the watchdog has reported a pause, or if it is due to have paused the child
      * by now.
+     *
      * @param now the current CLOCK_BOOTTIME
      */
     public boolean isPaused(long now) {
@@ -94,6 +95,7 @@ public final class Watchdog {
 
     /**
      * Makes the watchdog pause the child at the deadline instead of killing it. This method blocks.
+     *
      * @return false if the watchdog will still kill the child
      */
     public boolean enablePausing() {
@@ -153,6 +155,7 @@ public final class Watchdog {
      * Starts the program under a watchdog, which enforces the deadline from the outset. This method
      * blocks, usually briefly. If the deadline passes during the launch on a busy server, the
      * launch is retried with the latest deadline.
+     *
      * @param leaseDeadline supplies the latest deadline, and throws if the lease has expired
      * @param environment additions to the program's environment, as NAME=VALUE
      */
@@ -164,7 +167,8 @@ public final class Watchdog {
             List<String> environment,
             List<String> command) {
         var childArgs = Stream.concat(Stream.of("--"), command.stream()).toList();
-        return launch(settings, files, role, leaseDeadline, environment, command.getFirst(), childArgs);
+        return launch(
+                settings, files, role, leaseDeadline, environment, command.getFirst(), childArgs);
     }
 
     /**
@@ -234,11 +238,13 @@ public final class Watchdog {
             log.warn(
                     "Retrying the launch of {}: the lease deadline passed before its watchdog started",
                     programName);
-            return launch(settings, files, role, leaseDeadline, environment, programName, childArgs);
+            return launch(
+                    settings, files, role, leaseDeadline, environment, programName, childArgs);
         }
         if (!result.isSuccess()) {
             throw new HypervisorException(
-                    programName + " could not be started by its watchdog: " + result.errorMessage(), true);
+                    programName + " could not be started by its watchdog: " + result.errorMessage(),
+                    true);
         }
         var status =
                 WatchdogStatus.read(files.watchdogStatus(role))
@@ -299,6 +305,7 @@ public final class Watchdog {
 
     /**
      * Extends the deadline and blocks until the watchdog replies.
+     *
      * @return whether the watchdog will keep its child running until the deadline
      */
     public boolean extendAndWait(long deadline) {
@@ -320,7 +327,9 @@ public final class Watchdog {
             while (hasUnsentDeadline()) {
                 long deadline = desiredDeadline.get();
                 long wakeDeadline = pendingWakeDeadline.getAndSet(0);
-                onReply(sendCommand(wakeDeadline == 0 ? "extend " + deadline : "wake " + wakeDeadline));
+                onReply(
+                        sendCommand(
+                                wakeDeadline == 0 ? "extend " + deadline : "wake " + wakeDeadline));
                 sentDeadline.set(wakeDeadline == 0 ? deadline : wakeDeadline);
             }
             succeeded = true;

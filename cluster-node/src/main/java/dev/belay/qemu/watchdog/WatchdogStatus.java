@@ -10,9 +10,10 @@ import java.util.Optional;
 /**
  * The contents of the status file in which a {@link Watchdog} records the state of its child
  * process.
+ *
  * @param state {@code running}, {@code exited:N}, {@code signalled:N}, {@code expired} (killed
- * because the server's lease expired) or {@code gone} (launched by libvirt and exited with an
- * unknown status)
+ *     because the server's lease expired) or {@code gone} (launched by libvirt and exited with an
+ *     unknown status)
  */
 public record WatchdogStatus(long watchdogPid, long childPid, long childStartTicks, String state) {
 

@@ -1,4 +1,6 @@
-/** Starts and controls the watchdog, the process that pauses or kills QEMU when the lease expires. */
+/**
+ * Starts and controls the watchdog, the process that pauses or kills QEMU when the lease expires.
+ */
 @NullMarked
 package dev.belay.qemu.watchdog;
 

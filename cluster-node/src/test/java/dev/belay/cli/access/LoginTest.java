@@ -155,14 +155,16 @@ class LoginTest {
 
     @Test
     void selfSignedCertificateRequiresMatchingFingerprint() throws IOException {
-        var certificate = SelfSignedCertificate.loadOrCreate(home, "alpha", "10.0.0.11", Instant.now());
+        var certificate =
+                SelfSignedCertificate.loadOrCreate(home, "alpha", "10.0.0.11", Instant.now());
         try (var httpsNode = new TestNode(certificate)) {
             var address = httpsNode.uri().toString();
             var invitation = httpsNode.invite("ada");
 
             assertThat(runCli("correct horse\n", "login", address, invitation)).isEqualTo(1);
             assertThat(output.toString()).contains("untrusted certificate", "--fingerprint");
-            assertThat(runCli("correct horse\n", "login", address, invitation + ".other")).isEqualTo(1);
+            assertThat(runCli("correct horse\n", "login", address, invitation + ".other"))
+                    .isEqualTo(1);
             assertThat(output.toString()).contains("fingerprint mismatch");
 
             var pinnedInvitation = invitation + "." + certificate.fingerprint();
@@ -175,7 +177,8 @@ class LoginTest {
             var loginsFile = home.resolve(".config/belay/logins.json");
             Files.writeString(
                     loginsFile,
-                    Files.readString(loginsFile).replace(certificate.fingerprint().toString(), "other"));
+                    Files.readString(loginsFile)
+                            .replace(certificate.fingerprint().toString(), "other"));
             assertThat(runCli("correct horse\n", "login", address, "--user", "ada")).isEqualTo(1);
             assertThat(output.toString()).contains("certificate has changed", "--fingerprint");
         }

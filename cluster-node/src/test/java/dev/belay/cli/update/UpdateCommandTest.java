@@ -156,7 +156,8 @@ class UpdateCommandTest {
         assertThat(UpdateGuard.singleVoterWarning(nodes(false, true), "alpha")).isEmpty();
     }
 
-    private static JsonNode nodes(boolean alphaNeededForQuorum, boolean isBravoVoter) throws IOException {
+    private static JsonNode nodes(boolean alphaNeededForQuorum, boolean isBravoVoter)
+            throws IOException {
         return ApiClient.MAPPER.readTree(
                 """
                 [{"name": "alpha", "voter": true, "needed": %s}, {"name": "bravo", "voter": %s, "needed": false}]
@@ -180,15 +181,21 @@ class UpdateCommandTest {
                 "0.3.0 | 0.3.0 | 2026-11-01T12:00:20Z | All nodes have 0.3.0. The update becomes final in a minute. To finalize it now: belay update --finish",
                 "0.3.0 | 0.3.0 | null | All nodes have 0.3.0."
             })
-    void describesRolloutProgress(String alphaRelease, String bravoRelease, String finalizesAt, String expected)
+    void describesRolloutProgress(
+            String alphaRelease, String bravoRelease, String finalizesAt, String expected)
             throws IOException {
         var versionsJson =
                 """
                 {"next": 2, "due": %s, "nodes": [{"name": "alpha", "release": %s}, {"name": "bravo", "release": %s}]}
                 """
-                        .formatted(toJsonLiteral(finalizesAt), toJsonLiteral(alphaRelease + "-SNAPSHOT"), toJsonLiteral(bravoRelease));
+                        .formatted(
+                                toJsonLiteral(finalizesAt),
+                                toJsonLiteral(alphaRelease + "-SNAPSHOT"),
+                                toJsonLiteral(bravoRelease));
 
-        assertThat(UpdateCommand.describeRollout(ApiClient.MAPPER.readTree(versionsJson), "0.3.0", NOW))
+        assertThat(
+                        UpdateCommand.describeRollout(
+                                ApiClient.MAPPER.readTree(versionsJson), "0.3.0", NOW))
                 .isEqualTo(expected);
     }
 

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
-import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.Problem;
-import dev.belay.http.TestNode;
 import dev.belay.http.SharedToken;
+import dev.belay.http.SharedTokenAuth;
+import dev.belay.http.TestNode;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -63,7 +63,8 @@ class CrossSiteCheckTest {
         if (!origin.isEmpty()) {
             request = request.addHeader(RawHeader.create("Origin", origin));
         }
-        return new CrossSiteCheck(new Endpoint("127.0.0.1", 7350, NO_TOKEN, tls), List.of(ALPHA), root)
+        return new CrossSiteCheck(
+                        new Endpoint("127.0.0.1", 7350, NO_TOKEN, tls), List.of(ALPHA), root)
                 .refusal(request);
     }
 
@@ -163,10 +164,12 @@ class CrossSiteCheckTest {
                 "Host: other.example",
                 "Host: other.example\r\nOrigin: http://other.example"
             })
-    void rejectsCrossSiteRequestWithoutToken(String headers, @TempDir Path directory) throws Exception {
+    void rejectsCrossSiteRequestWithoutToken(String headers, @TempDir Path directory)
+            throws Exception {
         var token = SharedToken.read(Files.writeString(directory.resolve("token"), TOKEN));
         try (var node = new TestNode(new SharedTokenAuth(Optional.of(token)), Optional.empty())) {
-            assertThat(sendCreateRequest(node, headers)).contains(" 403 ", "urn:belay:problem:foreign-page");
+            assertThat(sendCreateRequest(node, headers))
+                    .contains(" 403 ", "urn:belay:problem:foreign-page");
             assertThat(node.cluster.vms()).isEmpty();
 
             assertThat(sendCreateRequest(node, headers + "\r\nAuthorization: Bearer " + TOKEN))

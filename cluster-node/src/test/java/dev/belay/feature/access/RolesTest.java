@@ -9,12 +9,12 @@ import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.Caller;
 import dev.belay.http.Endpoint;
 import dev.belay.http.FakeCluster;
-import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.HttpApi;
-import dev.belay.http.ApiLimits;
+import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.TestNode;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -46,6 +46,7 @@ import org.junit.jupiter.api.Test;
 class RolesTest {
     private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "roles");
     private static final String REMOTE_ADDRESS = "192.0.2.7";
+
     /** An operator whose access is limited to VMs that match {@code web*}. */
     private static final String SCOPED_OPERATOR = "web-operator";
 
@@ -63,7 +64,9 @@ class RolesTest {
     private void issueToken(String name, Permissions permissions) {
         var token = Secrets.newToken();
         tokens.put(name, token);
-        var request = new AccessInput.IssueToken(name, permissions, Duration.ofHours(1), Secrets.secretHash(token));
+        var request =
+                new AccessInput.IssueToken(
+                        name, permissions, Duration.ofHours(1), Secrets.secretHash(token));
         cluster.request(request, Caller.ROOT.auditEvent(request));
     }
 
@@ -72,10 +75,12 @@ class RolesTest {
         SYSTEM.terminate();
     }
 
-    private HttpResponse send(HttpRequest request, String tokenName, String clientAddress) throws Exception {
+    private HttpResponse send(HttpRequest request, String tokenName, String clientAddress)
+            throws Exception {
         var peer = RemoteAddress.create(InetAddress.ofLiteral(clientAddress));
         var remoteRequest = request.addAttribute(AttributeKeys.remoteAddress, peer);
-        var endpoint = new Endpoint("0.0.0.0", 0, new SharedTokenAuth(Optional.empty()), Optional.empty());
+        var endpoint =
+                new Endpoint("0.0.0.0", 0, new SharedTokenAuth(Optional.empty()), Optional.empty());
         return cluster.api(ApiLimits.DEFAULT, endpoint)
                 .function(SYSTEM)
                 .apply(
@@ -83,7 +88,8 @@ class RolesTest {
                                 ? remoteRequest
                                 : remoteRequest.addHeader(
                                         RawHeader.create(
-                                                "Authorization", "Bearer " + tokens.get(tokenName))))
+                                                "Authorization",
+                                                "Bearer " + tokens.get(tokenName))))
                 .toCompletableFuture()
                 .join();
     }
@@ -127,7 +133,9 @@ class RolesTest {
                 var minimumRole = operation.getValue().path("x-role").asText();
                 for (var tokenName : List.of("", "viewer", "operator", "admin")) {
                     boolean isAllowed =
-                            minimumRole.equals("anybody") || (!tokenName.isEmpty() && rank(tokenName) >= rank(minimumRole));
+                            minimumRole.equals("anybody")
+                                    || (!tokenName.isEmpty()
+                                            && rank(tokenName) >= rank(minimumRole));
                     assertThat(status(method, uri, tokenName))
                             .as("%s %s as '%s'", method, uri, tokenName)
                             .isEqualTo(isAllowed ? 400 : tokenName.isEmpty() ? 401 : 403);
@@ -189,11 +197,18 @@ class RolesTest {
         assertThat(response.status().intValue()).isEqualTo(403);
         assertThat(bodyJson(response).path("detail").asText())
                 .contains("'shop'", "operator of web*", "Nothing was changed");
-        assertThat(send(createRequest(TestNode.spec("web1")), SCOPED_OPERATOR, REMOTE_ADDRESS).status().intValue())
+        assertThat(
+                        send(createRequest(TestNode.spec("web1")), SCOPED_OPERATOR, REMOTE_ADDRESS)
+                                .status()
+                                .intValue())
                 .as("the specification refers to a kernel file")
                 .isEqualTo(403);
         assertThat(cluster.vms()).isEmpty();
-        assertThat(send(createRequest(allowedSpec), SCOPED_OPERATOR, REMOTE_ADDRESS).status().intValue()).isEqualTo(201);
+        assertThat(
+                        send(createRequest(allowedSpec), SCOPED_OPERATOR, REMOTE_ADDRESS)
+                                .status()
+                                .intValue())
+                .isEqualTo(201);
     }
 
     private int putSpecAsScopedOperator(String name, String spec) throws Exception {
@@ -212,14 +227,20 @@ class RolesTest {
         var specTemplate =
                 "{\"name\": \"web1\", \"memoryMiB\": %d, \"disks\": [{\"name\": \"root\", \"kind\": \"shared\", \"path\": \"/d.img\", \"format\": \"%s\"}], \"nics\": [{\"bridge\": \"%s\"}]}";
         assertThat(
-                        send(createRequest(specTemplate.formatted(64, "raw", "br0")), "admin", REMOTE_ADDRESS)
+                        send(
+                                        createRequest(specTemplate.formatted(64, "raw", "br0")),
+                                        "admin",
+                                        REMOTE_ADDRESS)
                                 .status()
                                 .intValue())
                 .isEqualTo(201);
 
-        assertThat(putSpecAsScopedOperator("web1", specTemplate.formatted(64, "qcow2", "br0"))).isEqualTo(403);
-        assertThat(putSpecAsScopedOperator("web1", specTemplate.formatted(64, "raw", "cluster"))).isEqualTo(403);
-        assertThat(putSpecAsScopedOperator("web1", specTemplate.formatted(128, "raw", "br0"))).isNotEqualTo(403);
+        assertThat(putSpecAsScopedOperator("web1", specTemplate.formatted(64, "qcow2", "br0")))
+                .isEqualTo(403);
+        assertThat(putSpecAsScopedOperator("web1", specTemplate.formatted(64, "raw", "cluster")))
+                .isEqualTo(403);
+        assertThat(putSpecAsScopedOperator("web1", specTemplate.formatted(128, "raw", "br0")))
+                .isNotEqualTo(403);
     }
 
     @Test
@@ -271,7 +292,10 @@ class RolesTest {
     @Test
     void responsesIncludeOnlyAccessibleVms() throws Exception {
         for (var name : List.of("web1", "shop")) {
-            assertThat(send(createRequest(TestNode.spec(name)), "admin", REMOTE_ADDRESS).status().intValue())
+            assertThat(
+                            send(createRequest(TestNode.spec(name)), "admin", REMOTE_ADDRESS)
+                                    .status()
+                                    .intValue())
                     .isEqualTo(201);
         }
 
@@ -283,7 +307,9 @@ class RolesTest {
             // The fake cluster lists no VM names at these paths.
             if (!List.of("/concerns", "/servers").contains(path)) {
                 assertThat(responseText).as(path).contains("web1");
-                assertThat(bodyText(send(request, "viewer", REMOTE_ADDRESS))).as(path).contains("shop");
+                assertThat(bodyText(send(request, "viewer", REMOTE_ADDRESS)))
+                        .as(path)
+                        .contains("shop");
             }
         }
     }
@@ -299,10 +325,20 @@ class RolesTest {
         send(createRequest(spec.formatted("shop", 1)), "admin", REMOTE_ADDRESS);
         send(createRequest(spec.formatted("web1", 2)), "admin", REMOTE_ADDRESS);
 
-        assertThat(bodyText(send(createRequest(spec.formatted("web2", 1)), SCOPED_OPERATOR, REMOTE_ADDRESS)))
+        assertThat(
+                        bodyText(
+                                send(
+                                        createRequest(spec.formatted("web2", 1)),
+                                        SCOPED_OPERATOR,
+                                        REMOTE_ADDRESS)))
                 .contains("cannot access", "52:54:00:00:00:01")
                 .doesNotContain("shop");
-        assertThat(bodyText(send(createRequest(spec.formatted("web2", 3)), SCOPED_OPERATOR, REMOTE_ADDRESS)))
+        assertThat(
+                        bodyText(
+                                send(
+                                        createRequest(spec.formatted("web2", 3)),
+                                        SCOPED_OPERATOR,
+                                        REMOTE_ADDRESS)))
                 .contains("cannot access", "VM 'web1'", "address 192.0.2.7")
                 .doesNotContain("shop");
     }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.TokenSession;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.Endpoint;
 import dev.belay.http.FakeCluster;
-import dev.belay.http.SharedTokenAuth;
-import dev.belay.http.ApiLimits;
 import dev.belay.http.SharedToken;
+import dev.belay.http.SharedTokenAuth;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -64,14 +64,17 @@ class TokenSessionsTest {
     }
 
     private TokenSessions startNode(String name, FakeCluster fakeCluster) {
-        return new TokenSessions(fakeCluster, fakeCluster, () -> now, Optional.of(directory.resolve(name)));
+        return new TokenSessions(
+                fakeCluster, fakeCluster, () -> now, Optional.of(directory.resolve(name)));
     }
 
     private HttpResponse call(TokenSessions node, HttpRequest request, String header, String value)
             throws Exception {
         cluster.tokenSessions = node;
         var peer = RemoteAddress.create(InetAddress.ofLiteral("192.0.2.7"));
-        return cluster.api(ApiLimits.DEFAULT, new Endpoint("127.0.0.1", 0, authenticator, Optional.empty()))
+        return cluster.api(
+                        ApiLimits.DEFAULT,
+                        new Endpoint("127.0.0.1", 0, authenticator, Optional.empty()))
                 .function(SYSTEM)
                 .apply(
                         request.addHeader(RawHeader.create(header, value))
@@ -81,7 +84,8 @@ class TokenSessionsTest {
     }
 
     private String logIn() throws Exception {
-        var response = call(alpha, HttpRequest.POST(SESSION_PATH), "Authorization", "Bearer " + TOKEN);
+        var response =
+                call(alpha, HttpRequest.POST(SESSION_PATH), "Authorization", "Bearer " + TOKEN);
         return response.getHeader("Set-Cookie").orElseThrow().value().split(";", 2)[0];
     }
 
@@ -96,7 +100,9 @@ class TokenSessionsTest {
     @Test
     void sessionWorksOnEveryNodeForTwelveHours() throws Exception {
         var cookie = logIn();
-        var body = (HttpEntity.Strict) call(beta, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).entity();
+        var body =
+                (HttpEntity.Strict)
+                        call(beta, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).entity();
         assertThat(body.getData().utf8String()).contains("2026-11-01T20:00:00Z");
 
         now = Instant.parse("2026-11-01T19:59:59Z");

@@ -77,13 +77,12 @@ class AlertMailTest {
 
             assertThat(mailer(account).send(alert, "ops@example.org"))
                     .isEqualTo(
-                            new DeliveryResult("mail", "", "ops@example.org: 250 2.0.0 queued as 4711"));
+                            new DeliveryResult(
+                                    "mail", "", "ops@example.org: 250 2.0.0 queued as 4711"));
             // Simulate a second node that sends the same alert.
             mailer(account).send(alert, "ops@example.org");
             mailer(account)
-                    .send(
-                            alert(true, "Server alpha is lost", "No heartbeat."),
-                            "ops@example.org");
+                    .send(alert(true, "Server alpha is lost", "No heartbeat."), "ops@example.org");
 
             var original = server.mails.take();
             var duplicate = server.mails.take();
@@ -145,7 +144,9 @@ class AlertMailTest {
 
             assertThat(
                             new AlertTransports("", Webhook.NONE, Optional.of(mailer(account)))
-                                    .destinations().stream().map(transport -> transport.test(alert(false, "Lost", ""))))
+                                    .destinations().stream()
+                                            .map(transport ->
+                                                    transport.test(alert(false, "Lost", ""))))
                     .satisfiesExactly(
                             refusedDelivery ->
                                     assertThat(refusedDelivery.error())
@@ -177,13 +178,21 @@ class AlertMailTest {
 
             var clientContext = sslContext(false);
             assertThat(
-                            new AlertMailer(account, "alpha", () -> "", () -> clientContext, TIMEOUT)
+                            new AlertMailer(
+                                            account,
+                                            "alpha",
+                                            () -> "",
+                                            () -> clientContext,
+                                            TIMEOUT)
                                     .send(alert, "ops@example.org")
                                     .error())
                     .isEmpty();
             var mail = server.mails.take();
             assertThat(mail.isEncrypted()).isTrue();
-            assertThat(new String(Base64.getDecoder().decode(mail.credentials()), StandardCharsets.UTF_8))
+            assertThat(
+                            new String(
+                                    Base64.getDecoder().decode(mail.credentials()),
+                                    StandardCharsets.UTF_8))
                     .endsWith("\0belay\0secret");
         }
         try (var plainServer = new FakeMailServer(Optional.empty())) {
@@ -204,12 +213,14 @@ class AlertMailTest {
         try (var in = Files.newInputStream(directory.resolve("endpoint.p12"))) {
             keyStore.load(in, new char[0]);
         }
-        var keyManagerFactory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        var keyManagerFactory =
+                KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keyManagerFactory.init(keyStore, new char[0]);
         var trustStore = KeyStore.getInstance("PKCS12");
         trustStore.load(null, null);
         trustStore.setCertificateEntry("known", keyStore.getCertificate("endpoint"));
-        var trustManagerFactory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        var trustManagerFactory =
+                TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trustManagerFactory.init(trustStore);
         var context = SSLContext.getInstance("TLS");
         context.init(
@@ -248,7 +259,8 @@ class AlertMailTest {
 
             // The fake cluster triggers an alert, because its server beta never joined.
             var minutes = new AtomicLong();
-            InstantSource fastClock = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
+            InstantSource fastClock =
+                    () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
             var service =
                     new AlertService(
                             new FakeCluster(),
@@ -292,7 +304,8 @@ class AlertMailTest {
                                             "alpha",
                                             () -> "",
                                             () -> {
-                                                throw new IllegalStateException("TLS must not be used");
+                                                throw new IllegalStateException(
+                                                        "TLS must not be used");
                                             },
                                             Duration.ofSeconds(1))
                                     .send(alert(false, "Lost", ""), "ops@example.org")

@@ -29,7 +29,8 @@ class AlertOutboxTest {
                     () -> nowNanos);
 
     private static Alert alert(Transition transition, String id) {
-        return new Alert(transition, Concern.notice(id, Concern.Kind.VM, id, "", ""), Instant.EPOCH);
+        return new Alert(
+                transition, Concern.notice(id, Concern.Kind.VM, id, "", ""), Instant.EPOCH);
     }
 
     private void advanceMinutes(int count) {

@@ -36,7 +36,8 @@ class AlertTransportsTest {
         var outputFile = directory.resolve("mail");
         var transports =
                 new AlertTransports(
-                        "{ echo \"$BELAY_ALERT\"; printenv BELAY_ALERT_TEXT; cat; } > " + outputFile,
+                        "{ echo \"$BELAY_ALERT\"; printenv BELAY_ALERT_TEXT; cat; } > "
+                                + outputFile,
                         Webhook.NONE,
                         Optional.empty());
 

@@ -22,9 +22,11 @@ import javax.net.ssl.SSLSocket;
 final class FakeMailServer implements AutoCloseable {
     /**
      * A received message.
+     *
      * @param credentials the Base64 credentials, or empty if the client did not authenticate
      */
-    record Mail(boolean isEncrypted, String credentials, List<String> recipients, List<String> lines) {
+    record Mail(
+            boolean isEncrypted, String credentials, List<String> recipients, List<String> lines) {
         String header(String name) {
             return lines.stream()
                     .takeWhile(line -> !line.isEmpty())

@@ -23,7 +23,8 @@ class HeartbeatChannelTest {
                 "/",
                 exchange -> {
                     // The first request fails, which must not prevent later heartbeats.
-                    exchange.sendResponseHeaders(requestCount.getAndIncrement() == 0 ? 500 : 204, -1);
+                    exchange.sendResponseHeaders(
+                            requestCount.getAndIncrement() == 0 ? 500 : 204, -1);
                     exchange.close();
                 });
         server.start();

@@ -64,7 +64,8 @@ class WebhookTest {
     void reportsStatusDownToUptimeKumaWhileAlertIsOpen() {
         var kuma = new Webhook("http://kuma:3001/api/push/Ab1?status=up&msg=OK&ping=", "auto");
         assertThat(kuma.isMonitor()).isTrue();
-        assertThat(kuma.statusPayload(List.of(ALERT)).url()).endsWith("/Ab1?status=down&msg=web+is+down");
+        assertThat(kuma.statusPayload(List.of(ALERT)).url())
+                .endsWith("/Ab1?status=down&msg=web+is+down");
         assertThat(kuma.statusPayload(List.of()).url()).endsWith("/Ab1?status=up&msg=OK");
     }
 

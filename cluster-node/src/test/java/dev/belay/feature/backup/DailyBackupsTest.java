@@ -40,7 +40,8 @@ import org.junit.jupiter.api.Timeout;
 class DailyBackupsTest {
     private static final ActorTestKit TEST_KIT = ActorTestKit.create();
     private static final VmName WEB = new VmName("web");
-    private static final RequestAudited AUDIT_ENTRY = new RequestAudited(FakeCluster.START, "root", "", "", "");
+    private static final RequestAudited AUDIT_ENTRY =
+            new RequestAudited(FakeCluster.START, "root", "", "", "");
     private static final String SUCCESS_OUTPUT =
             "{\"done\":true,\"server\":\"alpha\",\"folder\":\"/backup/web-1\"}\n";
 
@@ -95,7 +96,8 @@ class DailyBackupsTest {
         cluster.backupPlansOverride = Optional.of(cluster.state(Singletons.BACKUPS));
         var leader = scheduler(true, now);
         leader.poll();
-        assertThat(cluster.lastBackup.orElseThrow().directory()).matches("/backup/web-\\d{8}-\\d{6}");
+        assertThat(cluster.lastBackup.orElseThrow().directory())
+                .matches("/backup/web-\\d{8}-\\d{6}");
         assertThat(cluster.lastBackup.orElseThrow().keep()).isEqualTo(7);
         cluster.lastBackup = Optional.empty();
         leader.poll();
@@ -104,12 +106,14 @@ class DailyBackupsTest {
         scheduler(true, now).poll();
 
         assertThat(cluster.lastBackup).isEmpty();
-        assertThat(webPlan().lastSuccess().flatMap(BackupAttempt::directory)).contains("/backup/web-1");
+        assertThat(webPlan().lastSuccess().flatMap(BackupAttempt::directory))
+                .contains("/backup/web-1");
     }
 
     @Test
     void reportsFailureUntilNextBackupSucceeds() throws InterruptedException {
-        cluster.guestOutput = Optional.of("{\"done\":false,\"error\":\"No space left on device\"}\n");
+        cluster.guestOutput =
+                Optional.of("{\"done\":false,\"error\":\"No space left on device\"}\n");
         scheduler(true, now).poll();
         assertThat(concerns())
                 .singleElement()
@@ -145,21 +149,26 @@ class DailyBackupsTest {
     /**
      * Monitors a backup that reports no progress, and waits until the monitor closes the stream.
      */
-    private Optional<BackupAttempt> monitorStalledBackup(Instant startedAt, BooleanSupplier shouldContinue)
-            throws InterruptedException {
+    private Optional<BackupAttempt> monitorStalledBackup(
+            Instant startedAt, BooleanSupplier shouldContinue) throws InterruptedException {
         var idleStreams =
                 new GuestStreams(
-                        Source.never(), Sink.<ByteString>onComplete(_ -> streamClosed.complete(null)));
+                        Source.never(),
+                        Sink.<ByteString>onComplete(_ -> streamClosed.complete(null)));
         var attempt =
                 new BackupMonitor(TEST_KIT.system(), Clock.systemUTC(), startedAt, shouldContinue)
-                        .awaitResult(CompletableFuture.completedFuture(new Reply.Done<>(ProgressChannel.decode(idleStreams))));
+                        .awaitResult(
+                                CompletableFuture.completedFuture(
+                                        new Reply.Done<>(ProgressChannel.decode(idleStreams))));
         assertThat(streamClosed).succeedsWithin(Duration.ofMinutes(1));
         return attempt;
     }
 
     @Test
     void stalledBackupIsAbortedAndRecordedAsFailed() throws InterruptedException {
-        var attempt = monitorStalledBackup(now.minus(BackupMonitor.STALL_TIMEOUT), () -> true).orElseThrow();
+        var attempt =
+                monitorStalledBackup(now.minus(BackupMonitor.STALL_TIMEOUT), () -> true)
+                        .orElseThrow();
 
         assertThat(attempt.directory()).isEmpty();
         assertThat(attempt.detail()).contains("No progress");

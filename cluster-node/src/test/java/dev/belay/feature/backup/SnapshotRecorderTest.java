@@ -22,9 +22,14 @@ class SnapshotRecorderTest {
     void pendingSnapshotFailsAfterNodeRestart() {
         cluster.version = ClusterVersion.NEWEST;
         var createCommand = new VmInput.Create(VmSpec.of(WEB, 64), false);
-        assertThat(cluster.request(WEB, createCommand, Caller.ROOT.auditEvent(createCommand))).isCompleted();
+        assertThat(cluster.request(WEB, createCommand, Caller.ROOT.auditEvent(createCommand)))
+                .isCompleted();
         var recorder = new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA);
-        var _ = recorder.take(owners.findByName(WEB).orElseThrow(), "pre", () -> Source.<ProgressLine>never());
+        var _ =
+                recorder.take(
+                        owners.findByName(WEB).orElseThrow(),
+                        "pre",
+                        () -> Source.<ProgressLine>never());
 
         recorder.finalizeAbandoned(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);

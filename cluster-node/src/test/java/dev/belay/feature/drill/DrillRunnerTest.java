@@ -81,7 +81,10 @@ class DrillRunnerTest {
     void preparesServerBeforeIsolatingIt() {
         assertThat(tryBeginDrill(ALPHA, false)).isEmpty();
 
-        assertThat(servers.sentMessages).containsExactly("alpha " + DrillActor.Prepare.class.getSimpleName(), "alpha " + DrillActor.Isolate.class.getSimpleName());
+        assertThat(servers.sentMessages)
+                .containsExactly(
+                        "alpha " + DrillActor.Prepare.class.getSimpleName(),
+                        "alpha " + DrillActor.Isolate.class.getSimpleName());
         assertThat(runner.lastDrill(ALPHA)).isPresent();
     }
 
@@ -90,7 +93,8 @@ class DrillRunnerTest {
         servers.refusal = Optional.of("another drill is running");
 
         assertThat(tryBeginDrill(ALPHA, false)).isEqualTo("another drill is running");
-        assertThat(servers.sentMessages).containsExactly("alpha " + DrillActor.Prepare.class.getSimpleName());
+        assertThat(servers.sentMessages)
+                .containsExactly("alpha " + DrillActor.Prepare.class.getSimpleName());
         assertThat(runner.lastDrill(ALPHA)).isEmpty();
     }
 

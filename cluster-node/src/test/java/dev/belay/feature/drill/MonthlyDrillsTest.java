@@ -7,8 +7,8 @@ import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.plan.DrillPlan;
-import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.HealthSummary;
@@ -68,7 +68,13 @@ class MonthlyDrillsTest {
     /** Polls with a new scheduler, like a node that has just started. */
     private void pollAt(Instant now) throws InterruptedException {
         cluster.drillRequestTime = now;
-        new DrillScheduler(cluster, cluster, () -> false, BETA, runner, Clock.fixed(now, ZoneOffset.UTC))
+        new DrillScheduler(
+                        cluster,
+                        cluster,
+                        () -> false,
+                        BETA,
+                        runner,
+                        Clock.fixed(now, ZoneOffset.UTC))
                 .poll();
     }
 

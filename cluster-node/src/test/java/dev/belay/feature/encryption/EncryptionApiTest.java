@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import java.util.Optional;

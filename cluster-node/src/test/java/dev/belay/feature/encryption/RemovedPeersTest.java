@@ -28,8 +28,11 @@ class RemovedPeersTest {
      */
     @Test
     void retainsRemovedNodeWhileItIsStillVoter() {
-        assertThat(retainedPeersAfter(MANY_POLLS, Optional.of(Set.of("alpha", "bravo")))).isEqualTo(REMOVED_NODES);
-        assertThat(retainedPeersAfter(MANY_POLLS, Optional.empty())).as("voters are unknown").isEqualTo(REMOVED_NODES);
+        assertThat(retainedPeersAfter(MANY_POLLS, Optional.of(Set.of("alpha", "bravo"))))
+                .isEqualTo(REMOVED_NODES);
+        assertThat(retainedPeersAfter(MANY_POLLS, Optional.empty()))
+                .as("voters are unknown")
+                .isEqualTo(REMOVED_NODES);
     }
 
     @Test

@@ -51,7 +51,8 @@ class DownloadPolicyTest {
     })
     void localAddressesAreRefusedOnEveryPort(String address, String kind) {
         for (int port : List.of(80, 7350, 40_000)) {
-            assertThat(policy.forbiddenAddressKind(socketAddress(address, port)).orElseThrow()).contains(kind);
+            assertThat(policy.forbiddenAddressKind(socketAddress(address, port)).orElseThrow())
+                    .contains(kind);
         }
     }
 

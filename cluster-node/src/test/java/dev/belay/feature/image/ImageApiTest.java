@@ -7,9 +7,9 @@ import dev.belay.decision.VmInput;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import dev.belay.http.TestNode.Response;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -79,7 +79,8 @@ class ImageApiTest {
                 .extracting(DiskSpec::path, DiskSpec::format)
                 .containsExactly(Optional.of("debian@" + CHECKSUM + ".qcow2"), "qcow2");
         assertThat(webSpec().cdroms())
-                .containsExactly(new CdromSpec("cd", Optional.of("drivers.iso@" + CHECKSUM + ".iso")));
+                .containsExactly(
+                        new CdromSpec("cd", Optional.of("drivers.iso@" + CHECKSUM + ".iso")));
     }
 
     /** Users often fetch a VM, edit one field, and send the result back. */
@@ -159,8 +160,10 @@ class ImageApiTest {
                         .withCdroms(
                                 List.of(
                                         new CdromSpec(
-                                                "cd", Optional.of("win.iso@" + CHECKSUM + ".iso"))));
-        node.cluster.beforeImageRemoval = () -> node.cluster.tell(db.name(), new VmInput.Create(db, false));
+                                                "cd",
+                                                Optional.of("win.iso@" + CHECKSUM + ".iso"))));
+        node.cluster.beforeImageRemoval =
+                () -> node.cluster.tell(db.name(), new VmInput.Create(db, false));
 
         assertProblem(
                 node.send("DELETE", PATH + "/win.iso", "", ""), 409, "conflict", "in use", "VM db");

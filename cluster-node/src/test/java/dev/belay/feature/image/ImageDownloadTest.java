@@ -8,8 +8,8 @@ import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
 import dev.belay.admin.NodeInfo;
 import dev.belay.model.ServerName;
-import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tls.ClientTls;
+import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -53,7 +53,9 @@ class ImageDownloadTest {
                 new ImageDownload(
                         new PinnedHttpClient(
                                 Materializer.matFromSystem(SYSTEM),
-                                () -> ClientTls.fromCaFile(Optional.of(directory.resolve("endpoint.pem")))),
+                                () ->
+                                        ClientTls.fromCaFile(
+                                                Optional.of(directory.resolve("endpoint.pem")))),
                         host -> {
                             lookups.add(host);
                             return new InetAddress[] {LOOPBACK};

@@ -44,7 +44,8 @@ class ImageTransferTest {
         uploadDirectory = directory.resolve("uploads");
         node =
                 new TestNode(cluster -> {
-                    cluster.imageTransfer = Optional.of(new ImageTransfer(uploadDirectory, _ -> freeBytes.get()));
+                    cluster.imageTransfer =
+                            Optional.of(new ImageTransfer(uploadDirectory, _ -> freeBytes.get()));
                     cluster.onImageAdded = file -> addedSizes.add(Path.of(file).toFile().length());
                 });
         webServer = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
@@ -62,7 +63,8 @@ class ImageTransferTest {
                         webServer.createContext(
                                 path,
                                 exchange -> {
-                                    exchange.sendResponseHeaders(200, CONTENT.length() + missingBytes);
+                                    exchange.sendResponseHeaders(
+                                            200, CONTENT.length() + missingBytes);
                                     exchange.getResponseBody()
                                             .write(CONTENT.getBytes(StandardCharsets.UTF_8));
                                     exchange.close();
@@ -79,7 +81,9 @@ class ImageTransferTest {
     }
 
     private int temporaryFileCount() {
-        return Optional.ofNullable(uploadDirectory.toFile().list()).map(names -> names.length).orElse(0);
+        return Optional.ofNullable(uploadDirectory.toFile().list())
+                .map(names -> names.length)
+                .orElse(0);
     }
 
     private String download(String path) {
@@ -176,7 +180,8 @@ class ImageTransferTest {
         for (var source :
                 List.of(file + " --as a", file + " --upload --as b", url + " --allow-local")) {
             addedSizes.clear();
-            assertThat(addWithCli(source + " --sha256 " + wrongChecksum)).contains("exit 1", correctChecksum, wrongChecksum);
+            assertThat(addWithCli(source + " --sha256 " + wrongChecksum))
+                    .contains("exit 1", correctChecksum, wrongChecksum);
             assertThat(addedSizes).isEmpty();
             assertThat(addWithCli(source + " --sha256 " + correctChecksum.toUpperCase(Locale.ROOT)))
                     .startsWith("exit 0");

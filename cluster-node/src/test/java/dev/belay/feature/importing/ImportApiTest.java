@@ -3,9 +3,9 @@ package dev.belay.feature.importing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.http.TestNode;
 import dev.belay.importer.Exports;
 import dev.belay.importer.disk.ImportStagingArea;
-import dev.belay.http.TestNode;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.disk.BulkQueue;
@@ -57,7 +57,9 @@ class ImportApiTest {
     void start() throws IOException {
         var settings = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
         importDirectory = ImportedDisks.of(settings).root();
-        staging = new ImportStagingArea(settings, new BulkQueue(), path -> freeSpace.applyAsLong(path));
+        staging =
+                new ImportStagingArea(
+                        settings, new BulkQueue(), path -> freeSpace.applyAsLong(path));
         node = new TestNode(cluster -> cluster.staging = Optional.of(staging));
         var bytes = new byte[12 * MIB];
         new Random(1).nextBytes(bytes);
@@ -120,8 +122,7 @@ class ImportApiTest {
 
     @ParameterizedTest
     @EnumSource
-    void everyFormatYieldsSameDiskWithoutChangingSource(Exports.Format format)
-            throws IOException {
+    void everyFormatYieldsSameDiskWithoutChangingSource(Exports.Format format) throws IOException {
         var path = exports.write(format);
         var originalChecksums = sourceChecksums();
 
@@ -131,7 +132,8 @@ class ImportApiTest {
         assertThat(spec.name().value()).isEqualTo("web-server");
         assertThat(spec.nics().getFirst().vlan()).contains(20);
         assertThat(spec.disks().getFirst().sizeMiB()).isEqualTo(12);
-        assertThat(stagedFiles()).containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
+        assertThat(stagedFiles())
+                .containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
         assertThat(Files.mismatch(stagedFiles().getFirst(), exports.disk())).isEqualTo(-1);
         assertThat(sourceChecksums()).isEqualTo(originalChecksums);
     }
@@ -176,7 +178,8 @@ class ImportApiTest {
         truncate(exports.directory().resolve("split-s002.vmdk"));
 
         assertRefused(
-                Files.write(exports.directory().resolve("vm.vmx"), exports.descriptions(vmdk).vmx()),
+                Files.write(
+                        exports.directory().resolve("vm.vmx"), exports.descriptions(vmdk).vmx()),
                 "split-s002.vmdk is truncated");
     }
 
@@ -264,7 +267,8 @@ class ImportApiTest {
                     $img convert -O vmdk ../disk base-000001.vmdk; truncate -s -512 base-000001.vmdk | is truncated
                     printf 'VMA\\0' >vm.vmx | Restore it in Proxmox
                     """)
-    void refusesSourceThatWouldBeMisread(String damageScript, String expectedError) throws IOException {
+    void refusesSourceThatWouldBeMisread(String damageScript, String expectedError)
+            throws IOException {
         var vmx = exports.write(Exports.Format.VMX);
         shell(damageScript);
 
@@ -331,7 +335,8 @@ class ImportApiTest {
     void shortRunsOfZerosDoNotBecomeHoles() throws IOException {
         var configFile = exports.write(Exports.Format.PROXMOX);
         Files.writeString(
-                configFile.resolveSibling("vm-100-disk-0.raw"), ("x" + "\0".repeat(8191)).repeat(1536));
+                configFile.resolveSibling("vm-100-disk-0.raw"),
+                ("x" + "\0".repeat(8191)).repeat(1536));
         runImport(configFile);
 
         shell("test $($img map -f raw %s | wc -l) -lt 20".formatted(stagedFiles().getFirst()));
@@ -342,7 +347,9 @@ class ImportApiTest {
         var configFile = exports.write(Exports.Format.PROXMOX);
         CompletableFuture<String> response;
         try (var _ = staging.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
-                var _ = staging.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
+                var _ =
+                        staging.bulkQueue()
+                                .enter(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
             response = CompletableFuture.supplyAsync(() -> runImport(configFile));
             await().until(() ->
                     node.get("/api/v1/tasks").raw().body().contains("resync a and resync b"));
@@ -429,7 +436,8 @@ class ImportApiTest {
     void treatsImageHeaderInRawDiskAsData() throws IOException {
         var configFile = exports.write(Exports.Format.PROXMOX);
         var rawDisk = configFile.resolveSibling("vm-100-disk-0.raw");
-        Exports.runQemuImg("create", "-f", "qcow2", "-F", "raw", "-b", "100.conf", rawDisk.toString(), "12M");
+        Exports.runQemuImg(
+                "create", "-f", "qcow2", "-F", "raw", "-b", "100.conf", rawDisk.toString(), "12M");
         try (var handle = new RandomAccessFile(rawDisk.toFile(), "rw")) {
             handle.setLength(12 * MIB);
         }

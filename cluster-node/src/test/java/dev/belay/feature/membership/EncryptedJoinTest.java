@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.Json;
 import dev.belay.http.TestNode;
 import dev.belay.model.ServerName;
-import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tls.ClientTls;
+import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -48,9 +48,15 @@ class EncryptedJoinTest {
     @BeforeEach
     void setUp() throws IOException {
         node.cluster.initMembership();
-        var certificate = SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
+        var certificate =
+                SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         port =
-                JoinPort.open(system, "127.0.0.1", 0, node.cluster.membershipResource(), certificate)
+                JoinPort.open(
+                                system,
+                                "127.0.0.1",
+                                0,
+                                node.cluster.membershipResource(),
+                                certificate)
                         .toCompletableFuture()
                         .join();
         submit(new EncryptionInput.SetEnabled(true));
@@ -73,14 +79,16 @@ class EncryptedJoinTest {
 
     private static EncryptionInput publishKey(ServerName name, String address, char keyCharacter) {
         return new EncryptionInput.PublishKey(
-                new NodeKey(name, address, String.valueOf(keyCharacter).repeat(43) + "=", true, true));
+                new NodeKey(
+                        name, address, String.valueOf(keyCharacter).repeat(43) + "=", true, true));
     }
 
     private String issueToken() {
         return node.post("/api/v1/servers").body().path("token").asText();
     }
 
-    private JoinResponse join(String token, String fields) throws IOException, InterruptedException {
+    private JoinResponse join(String token, String fields)
+            throws IOException, InterruptedException {
         var response =
                 client.send(
                         HttpRequest.newBuilder(
@@ -126,8 +134,11 @@ class EncryptedJoinTest {
         }
         assertThat(node.cluster.state(Singletons.MEMBERS).nodes()).hasSize(1);
 
-        var hostNameFields = joinFields("bravo.example.com", KEY) + ", \"keyAddress\": \"10.0.0.12\"";
-        assertThat(join(token, hostNameFields).status()).as("the token is still valid").isEqualTo(200);
+        var hostNameFields =
+                joinFields("bravo.example.com", KEY) + ", \"keyAddress\": \"10.0.0.12\"";
+        assertThat(join(token, hostNameFields).status())
+                .as("the token is still valid")
+                .isEqualTo(200);
         assertThat(node.cluster.state(Singletons.MEMBERS).nodes().getLast().address())
                 .isEqualTo("bravo.example.com");
         assertThat(node.cluster.state(Singletons.ENCRYPTION).keyOf(BRAVO))
@@ -146,7 +157,11 @@ class EncryptedJoinTest {
 
     @Test
     void joinResponseOmitsKeysOfRemovedNodes() throws Exception {
-        var keys = join(issueToken(), joinFields("10.0.0.12", KEY)).body().path("encryption").path("keys");
+        var keys =
+                join(issueToken(), joinFields("10.0.0.12", KEY))
+                        .body()
+                        .path("encryption")
+                        .path("keys");
 
         assertThat(keys.valueStream().map(key -> key.path("node").asText()))
                 .containsExactlyInAnyOrder("alpha", "bravo");

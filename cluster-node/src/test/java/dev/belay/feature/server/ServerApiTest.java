@@ -34,7 +34,8 @@ class ServerApiTest {
                         "{\"disarmed\":false,\"since\":null,\"until\":null,\"by\":null,\"reason\":null,\"leftSeconds\":null}");
         node.createVm("web");
 
-        var response = disarm("{\"forSeconds\": 1800, \"reason\": \"new switch\", \"by\": \"ada\"}");
+        var response =
+                disarm("{\"forSeconds\": 1800, \"reason\": \"new switch\", \"by\": \"ada\"}");
 
         assertThat(response.status()).isEqualTo(200);
         assertThat(response.body().path("disarmed").asBoolean()).isTrue();
@@ -94,7 +95,9 @@ class ServerApiTest {
 
         assertThat(response.status()).isEqualTo(202);
         assertThat(response.body().path("explanation").asText()).doesNotContain("quarantined");
-        assertThat(node.post("/api/v1/servers/alpha/release").status()).as("repeated request").isEqualTo(202);
+        assertThat(node.post("/api/v1/servers/alpha/release").status())
+                .as("repeated request")
+                .isEqualTo(202);
         assertProblem(node.post("/api/v1/servers/delta/release"), 404, "server-not-found");
         assertProblem(
                 node.post("/api/v1/servers/gamma/release"), 404, "server-not-found", "a witness");
@@ -158,7 +161,10 @@ class ServerApiTest {
     @Test
     void rejectsPowerOffConfirmationForRespondingServer() {
         assertProblem(
-                confirmOff("alpha", "{\"confirm\": \"alpha\"}"), 409, "conflict", "not powered off");
+                confirmOff("alpha", "{\"confirm\": \"alpha\"}"),
+                409,
+                "conflict",
+                "not powered off");
         assertThat(node.cluster.alpha).isInstanceOf(ServerState.Live.class);
     }
 

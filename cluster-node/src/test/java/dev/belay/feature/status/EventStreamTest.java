@@ -49,7 +49,8 @@ class EventStreamTest {
         }
         appendEvents(10);
         // Reconnect like a browser, with the original URL and the last received ID.
-        try (var client = new SseClient("/api/v1/events/stream?from=1", "" + receivedIds.getLast())) {
+        try (var client =
+                new SseClient("/api/v1/events/stream?from=1", "" + receivedIds.getLast())) {
             client.awaitEvents(10);
             appendEvents(5);
             client.awaitEvents(15);
@@ -63,7 +64,9 @@ class EventStreamTest {
     void streamsOnlyNewEventsWhenNoOffsetIsGiven() throws Exception {
         appendEvents(3);
         try (var client = new SseClient("/api/v1/events/stream", "")) {
-            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> client.heartbeatCount() > 0);
+            Awaitility.await()
+                    .atMost(Duration.ofSeconds(60))
+                    .until(() -> client.heartbeatCount() > 0);
             appendEvents(1);
             client.awaitEvents(1);
 
@@ -87,7 +90,9 @@ class EventStreamTest {
     @Test
     void sendsHeartbeatsWhileIdleAndRemovesListenerOnDisconnect() throws Exception {
         try (var client = new SseClient("/api/v1/events/stream", "")) {
-            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> client.heartbeatCount() >= 2);
+            Awaitility.await()
+                    .atMost(Duration.ofSeconds(60))
+                    .until(() -> client.heartbeatCount() >= 2);
             assertThat(node.cluster.feed.listeners).hasSize(1);
         }
 

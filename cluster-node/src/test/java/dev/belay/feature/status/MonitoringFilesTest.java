@@ -64,7 +64,9 @@ class MonitoringFilesTest {
     void allDashboardMetricsAreExported() throws IOException {
         var dashboard =
                 new ObjectMapper()
-                        .readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-dashboard.json")));
+                        .readTree(
+                                Files.readString(
+                                        PACKAGE_DIRECTORY.resolve("belay-dashboard.json")));
 
         assertThat(dashboard.path("panels").findValuesAsText("title")).doesNotHaveDuplicates();
         assertThat(expressions(dashboard)).hasSameSizeAs(dashboard.path("panels"));
@@ -74,7 +76,8 @@ class MonitoringFilesTest {
     @Test
     void allAlertRuleMetricsAreExported() throws IOException {
         var rules =
-                new YAMLMapper().readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-alerts.yaml")));
+                new YAMLMapper()
+                        .readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-alerts.yaml")));
 
         assertThat(rules.findValuesAsText("alert")).hasSameSizeAs(expressions(rules)).isNotEmpty();
         assertMetricsExported(expressions(rules));

@@ -122,7 +122,9 @@ class OverviewApiTest {
             var firstMessage = nextDataLine(reader);
             assertThat(nextDataLine(reader)).as("heartbeat").isEqualTo(firstMessage);
             node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START));
-            assertThat(nextDataLine(reader)).isNotEqualTo(firstMessage).contains("\"current\":true");
+            assertThat(nextDataLine(reader))
+                    .isNotEqualTo(firstMessage)
+                    .contains("\"current\":true");
         }
     }
 

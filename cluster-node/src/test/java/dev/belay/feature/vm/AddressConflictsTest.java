@@ -3,8 +3,8 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.http.Caller;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;

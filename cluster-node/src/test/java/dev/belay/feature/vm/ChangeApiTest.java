@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.Caller;
 import dev.belay.http.Endpoint;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.SharedTokenAuth;
-import dev.belay.http.ApiLimits;
 import dev.belay.http.TestNode;
 import dev.belay.http.TestNode.Response;
 import dev.belay.model.Epoch;
@@ -77,7 +77,8 @@ class ChangeApiTest {
         var list =
                 "[{name: web, memoryMiB: 128, level: component, disks: [{name: root, kind: mirrored, sizeMiB: 64}]}]";
 
-        assertThat(sendYaml("PUT", WEB_PATH, list).body().path("level").asText()).isEqualTo("COMPONENT");
+        assertThat(sendYaml("PUT", WEB_PATH, list).body().path("level").asText())
+                .isEqualTo("COMPONENT");
     }
 
     @Test
@@ -150,7 +151,8 @@ class ChangeApiTest {
         node.send("DELETE", WEB_PATH + "?force=true", "", "");
         var reuseResponse = sendYaml("POST", VMS_PATH + "?disks=kept", spec(128, 63));
         assertThat(detail(reuseResponse)).contains("'root'", "64 MiB", "Nothing was changed");
-        assertThat(sendYaml("POST", VMS_PATH + "?disks=kept&start=false", imageSpec).status()).isEqualTo(201);
+        assertThat(sendYaml("POST", VMS_PATH + "?disks=kept&start=false", imageSpec).status())
+                .isEqualTo(201);
         assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).status()).isEqualTo(202);
     }
 
@@ -185,7 +187,8 @@ class ChangeApiTest {
         assertThat(detail(create("?disks=kept"))).contains("Select one", "e2 (root", "e4 (root");
         var reuseResponse = create("?disks=e2");
         assertThat(reuseResponse.status()).isEqualTo(201);
-        assertThat(reuseResponse.body().path("warnings").toString()).doesNotContain("--with-old-disks");
+        assertThat(reuseResponse.body().path("warnings").toString())
+                .doesNotContain("--with-old-disks");
         assertThat(create("?disks=old").status()).isEqualTo(400);
     }
 
@@ -199,7 +202,8 @@ class ChangeApiTest {
 
         node.send("DELETE", WEB_PATH + "?force=true", "", "");
         node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 1));
-        assertThat(sendYaml("POST", VMS_PATH + "?of=web&start=false", shopSpec).status()).isEqualTo(201);
+        assertThat(sendYaml("POST", VMS_PATH + "?of=web&start=false", shopSpec).status())
+                .isEqualTo(201);
         assertThat(disks().findValuesAsText("free")).containsExactly("false");
         assertThat(disks().findValuesAsText("explanation").getFirst())
                 .contains("'shop'", "when it starts");
@@ -286,7 +290,8 @@ class ChangeApiTest {
 
     @Test
     void sizesMayHaveAUnit() {
-        assertThat(sendYaml("POST", VMS_PATH + "?start=false", spec(128, 64)).status()).isEqualTo(201);
+        assertThat(sendYaml("POST", VMS_PATH + "?start=false", spec(128, 64)).status())
+                .isEqualTo(201);
 
         assertThat(sendYaml("PATCH", WEB_PATH, "memoryMiB: 1G").body().path("memoryMiB").asInt())
                 .isEqualTo(1024);
@@ -300,7 +305,11 @@ class ChangeApiTest {
         var response = sendYaml("PUT", WEB_PATH, spec(256, 64));
         assertThat(response.status()).isEqualTo(202);
         assertThat(response.body().has("vapic")).isFalse();
-        assertThat(sendYaml("PUT", WEB_PATH, spec(256, 64) + "vapic: no").body().path("vapic").asText())
+        assertThat(
+                        sendYaml("PUT", WEB_PATH, spec(256, 64) + "vapic: no")
+                                .body()
+                                .path("vapic")
+                                .asText())
                 .isEqualTo("false");
         assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).body().path("vapic").asText())
                 .isEqualTo("false");
@@ -315,16 +324,19 @@ class ChangeApiTest {
     @Test
     void refusesDiskGrowthDuringBackupOrBeyondCapacity() {
         create("");
-        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(true, Optional.empty());
+        node.cluster.storageStatus =
+                new ServerQueryHandler.StorageStatusResponse(true, Optional.empty());
         assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("in progress");
         node.cluster.respondsToStorageQueries = false;
         assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("may be backing up");
         node.cluster.respondsToStorageQueries = true;
 
-        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
+        node.cluster.storageStatus =
+                new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
         node.cluster.eligibilityProblems =
                 Map.of(FakeCluster.ALPHA, List.of("It is too large."), FakeCluster.BETA, List.of());
-        assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("on alpha", "too large");
+        assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 99))))
+                .contains("on alpha", "too large");
         assertThat(node.get(WEB_PATH).body().at("/disks/0/sizeMiB").asInt()).isEqualTo(64);
     }
 
@@ -335,14 +347,20 @@ class ChangeApiTest {
         var api =
                 node.cluster.context(
                         ApiLimits.DEFAULT,
-                        new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty()));
+                        new Endpoint(
+                                "127.0.0.1",
+                                0,
+                                new SharedTokenAuth(Optional.empty()),
+                                Optional.empty()));
         var savedSpec = SpecFields.of(vm.vm().spec());
         savedSpec.withObject("/disks/0").put("image", "/backup/root.raw");
         Runnable revert = () -> new VmRestorer(api, Caller.ROOT).revert(vm, savedSpec, 64 << 20);
 
-        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(false, Optional.of(1L << 20));
+        node.cluster.storageStatus =
+                new ServerQueryHandler.StorageStatusResponse(false, Optional.of(1L << 20));
         assertThatThrownBy(revert::run).hasMessageContaining("need 64 MiB");
-        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
+        node.cluster.storageStatus =
+                new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
         node.cluster.eligibilityProblems = Map.of();
         assertThatThrownBy(revert::run).hasMessageContaining("could not start");
         assertThat(node.cluster.vms()).containsExactly(vm);

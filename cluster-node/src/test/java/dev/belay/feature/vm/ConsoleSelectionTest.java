@@ -30,7 +30,8 @@ class ConsoleSelectionTest {
             ((VmState.Present)
                             VmEventHandler.apply(
                                     VmEventHandler.INITIAL_STATE,
-                                    new VmEvent.VmCreated(Instant.EPOCH, SPEC, DesiredState.RUNNING)))
+                                    new VmEvent.VmCreated(
+                                            Instant.EPOCH, SPEC, DesiredState.RUNNING)))
                     .vm();
 
     private static Optional<Console> select(VmState.Present vm, Map<ServerName, ConsoleLog> logs) {
@@ -47,7 +48,8 @@ class ConsoleSelectionTest {
                 new VmState.Running(VM, new RunRight(WEB, new Epoch(1), ALPHA, new Incarnation(1)));
 
         assertThat(select(runningVm, logs)).hasValue(new Console(ALPHA, "first"));
-        assertThat(select(new VmState.Stopped(VM), logs)).hasValue(new Console(BRAVO, "second copy"));
+        assertThat(select(new VmState.Stopped(VM), logs))
+                .hasValue(new Console(BRAVO, "second copy"));
         assertThat(select(runningVm, Map.of(BRAVO, logs.get(BRAVO))))
                 .hasValue(new Console(BRAVO, "second copy"));
         assertThat(select(runningVm, Map.of())).isEmpty();

@@ -58,13 +58,15 @@ class GuestApiTest {
         }
     }
 
-    private WebSocket openWebSocket(String path, RecordingListener listener, String... header) throws Exception {
+    private WebSocket openWebSocket(String path, RecordingListener listener, String... header)
+            throws Exception {
         var builder = client.newWebSocketBuilder();
         if (header.length > 0) {
             builder.header(header[0], header[1]);
         }
         var address =
-                URI.create(node.uri().resolve(VM_PATH + path).toString().replaceFirst("^http", "ws"));
+                URI.create(
+                        node.uri().resolve(VM_PATH + path).toString().replaceFirst("^http", "ws"));
         return builder.buildAsync(address, listener).get();
     }
 
@@ -85,7 +87,12 @@ class GuestApiTest {
     /** Browsers let any page open a WebSocket to any address. */
     @Test
     void rejectsScreenWebSocketFromForeignOrigin() {
-        assertThatThrownBy(() -> openWebSocket("/screen", new RecordingListener(), "Origin", "https://example.org"))
+        assertThatThrownBy(() ->
+                        openWebSocket(
+                                "/screen",
+                                new RecordingListener(),
+                                "Origin",
+                                "https://example.org"))
                 .isInstanceOf(ExecutionException.class)
                 .cause()
                 .isInstanceOfSatisfying(

@@ -7,12 +7,12 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.http.TestNode;
 import dev.belay.input.NicAddresses;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.spec.SpecFields;
@@ -126,8 +126,15 @@ class HardwareApiTest {
         var originalSpec = node.cluster.vms().getFirst().vm().spec();
 
         assertThat(send("PUT", WEB_PATH, WINDOWS_FIELDS).status()).isEqualTo(202);
-        assertThat(send("POST", "/api/v1/vms?ifMissing=true", WINDOWS_FIELDS).status()).isEqualTo(200);
-        assertThat(node.send("PUT", WEB_PATH, "application/json", node.get(WEB_PATH).raw().body()).status())
+        assertThat(send("POST", "/api/v1/vms?ifMissing=true", WINDOWS_FIELDS).status())
+                .isEqualTo(200);
+        assertThat(
+                        node.send(
+                                        "PUT",
+                                        WEB_PATH,
+                                        "application/json",
+                                        node.get(WEB_PATH).raw().body())
+                                .status())
                 .isEqualTo(202);
 
         assertThat(node.cluster.vms().getFirst().vm().spec()).isEqualTo(originalSpec);
@@ -140,11 +147,13 @@ class HardwareApiTest {
         send("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpus: 2");
         assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
 
-        var changedVm = send("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes").body();
+        var changedVm =
+                send("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes").body();
         assertThat(changedVm.path("cpu").asText()).startsWith("x86-64-v");
         assertThat(changedVm.path("uuid").asText()).hasSize(36);
         assertThat(changedVm.path("disks")).hasSize(2);
-        assertThat(send("PUT", WEB_PATH, WINDOWS_FIELDS + ", tpm: no").body().path("disks")).hasSize(1);
+        assertThat(send("PUT", WEB_PATH, WINDOWS_FIELDS + ", tpm: no").body().path("disks"))
+                .hasSize(1);
     }
 
     @Test
@@ -202,7 +211,10 @@ class HardwareApiTest {
 
         assertThat(node.cluster.vms().getFirst().vm().spec()).isEqualTo(originalSpec);
         assertThat(startFrom("rescue").raw().body()).contains("must be stopped");
-        assertThat(node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [root]").raw().body())
+        assertThat(
+                        node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [root]")
+                                .raw()
+                                .body())
                 .contains("stopped to change its boot order");
     }
 
@@ -229,7 +241,8 @@ class HardwareApiTest {
         storedJson.remove(List.of("slots", "bootOrder", "bootOnce"));
         storedJson.withObjectProperty("hardware").remove("cpuFlags");
 
-        assertThat(StoredJson.MAPPER.readValue(storedJson.toString(), VmSpec.class)).isEqualTo(spec);
+        assertThat(StoredJson.MAPPER.readValue(storedJson.toString(), VmSpec.class))
+                .isEqualTo(spec);
     }
 
     private TestNode.Response startFrom(String drive) {

@@ -26,7 +26,8 @@ class VerifyResourceTest {
         var thrown =
                 catchThrowable(() ->
                         VerifyResource.awaitServerReply(
-                                mirrorRunRight, CompletableFuture.failedFuture(new TimeoutException())));
+                                mirrorRunRight,
+                                CompletableFuture.failedFuture(new TimeoutException())));
 
         var problem = ExceptionMapper.toProblem(thrown, "verify");
 

@@ -61,7 +61,10 @@ class VmCreationTest {
 
     @Test
     void createsAllVmsBeforeStartingAny() {
-        var response = create("", "%s\n---\n%s".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
+        var response =
+                create(
+                        "",
+                        "%s\n---\n%s".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
 
         assertThat(response.status()).isEqualTo(201);
         assertThat(response.body()).hasSize(2);
@@ -73,7 +76,11 @@ class VmCreationTest {
 
     @Test
     void validatesAllVmsBeforeCreatingAny() {
-        var body = "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db").replace("128", "9999"));
+        var body =
+                "[%s, %s]"
+                        .formatted(
+                                TestNode.spec("web"),
+                                specWithOtherAddress("db").replace("128", "9999"));
 
         assertProblem(create("", body), 422, "no-server-fits", "VM 'db': ");
         assertThat(node.cluster.requests).isEmpty();
@@ -83,7 +90,8 @@ class VmCreationTest {
     void rollsBackCreatedVmsWhenLaterVmIsRefused() {
         node.cluster.rejectedVm = "db";
 
-        var response = create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
+        var response =
+                create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
 
         assertProblem(response, 409, "conflict", "rolled back");
         assertThat(node.get("/api/v1/vms").body()).isEmpty();
@@ -100,7 +108,8 @@ class VmCreationTest {
         node.cluster.isPartitioned = true;
         node.cluster.repliesToDrop.set(1);
 
-        var response = create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
+        var response =
+                create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
 
         assertThat(response.body().path("detail").asText())
                 .contains("may not have created web", "before deleting");
@@ -168,7 +177,8 @@ class VmCreationTest {
         create("?start=false", webSpec);
         var response = create("", webSpec.replace("web", "rescue"));
         assertThat(response.status()).isEqualTo(201);
-        assertThat(response.body().path("warnings").toString()).contains("disk", "stopped VM 'web'");
+        assertThat(response.body().path("warnings").toString())
+                .contains("disk", "stopped VM 'web'");
 
         assertProblem(node.post("/api/v1/vms/web/start"), 409, "conflict", "VM 'rescue'", "disks");
         node.post("/api/v1/vms/rescue/stop");
@@ -180,7 +190,8 @@ class VmCreationTest {
         var readOnlyTemplate = SPEC_TEMPLATE.replace("path: %s", "path: %s, readOnly: true");
         assertThat(create("", readOnlyTemplate.formatted("web", "shared", "/srv/x.iso")).status())
                 .isEqualTo(201);
-        assertThat(create("", readOnlyTemplate.formatted("db", "local", "/srv/x.iso")).status()).isEqualTo(201);
+        assertThat(create("", readOnlyTemplate.formatted("db", "local", "/srv/x.iso")).status())
+                .isEqualTo(201);
         assertProblem(
                 create("", SPEC_TEMPLATE.formatted("shop", "shared", "/srv/x.iso")),
                 422,

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.importer.Exports;
-import dev.belay.importer.TestVmDescriptions;
 import dev.belay.importer.ImportException;
+import dev.belay.importer.TestVmDescriptions;
 import dev.belay.importer.VhdxWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -116,7 +116,8 @@ class DamagedFilesTest {
     @Test
     void readsOrRejectsDamagedCheckpointWithoutCrashing() throws IOException {
         var random = new Random(4);
-        var child = writeCheckpoint(randomDisk("before", random, 4), randomDisk("after", random, 4));
+        var child =
+                writeCheckpoint(randomDisk("before", random, 4), randomDisk("after", random, 4));
         var structureOffsets =
                 List.of(
                         64 << 10,
@@ -130,7 +131,9 @@ class DamagedFilesTest {
         try (var channel =
                 FileChannel.open(child, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             for (int round = 0; round < 10 * ROUNDS; round++) {
-                int position = structureOffsets.get(random.nextInt(structureOffsets.size())) + random.nextInt(80);
+                int position =
+                        structureOffsets.get(random.nextInt(structureOffsets.size()))
+                                + random.nextInt(80);
                 var original = ByteBuffer.allocate(random.nextInt(1, 5));
                 channel.read(original, position);
                 var noise = new byte[original.limit()];
@@ -211,7 +214,8 @@ class DamagedFilesTest {
             text.setCharAt(random.nextInt(text.length()), (char) random.nextInt(128));
             try {
                 assertThat(FileChecksum.parseManifest(text.toString()).values())
-                        .allMatch(digest -> Set.of("1", "256", "512").contains(digest.shaVariant()));
+                        .allMatch(
+                                digest -> Set.of("1", "256", "512").contains(digest.shaVariant()));
             } catch (ImportException e) {
                 assertThat(e).hasMessageContaining("invalid line");
             }

@@ -20,7 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
 class BackupTargetTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
-    private static final BackupTarget.Mount ROOT_MOUNT = new BackupTarget.Mount("/", "ext4 /dev/sda1");
+    private static final BackupTarget.Mount ROOT_MOUNT =
+            new BackupTarget.Mount("/", "ext4 /dev/sda1");
     private static final BackupTarget.Mount OTHER_DEVICE =
             new BackupTarget.Mount("/backup", "ext4 /dev/sdc1");
 
@@ -85,7 +86,8 @@ class BackupTargetTest {
                 new BackupContext(
                         "a", "1", BackupOptions.DAILY, List.of(), List.of("last"), List.of());
         var mountCheck = BackupTarget.mountCheck(target, ROOT_MOUNT);
-        assertThat(mountCheck.checkEarlierBackupsExist(context).orElseThrow()).contains("nothing is mounted");
+        assertThat(mountCheck.checkEarlierBackupsExist(context).orElseThrow())
+                .contains("nothing is mounted");
         Files.createDirectory(target.resolve("last"));
         assertThat(mountCheck.checkEarlierBackupsExist(context)).isEmpty();
     }

@@ -144,12 +144,13 @@ class RealBackupCopyTest {
         var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
         try (var backup =
                 Backup.start(
-                        QemuLab.settings(dir, "copy", "BELAY_QEMU"),
-                        job,
-                        () -> source,
-                        queue,
-                        RemovalGuard.NONE,
-                        () -> {}).progressLines()) {
+                                QemuLab.settings(dir, "copy", "BELAY_QEMU"),
+                                job,
+                                () -> source,
+                                queue,
+                                RemovalGuard.NONE,
+                                () -> {})
+                        .progressLines()) {
             assertThat(backup.read()).asString().contains("waitingFor", "resyncs");
             occupiedSlots.forEach(BulkQueue.Slot::close);
             var output = new ByteArrayOutputStream();

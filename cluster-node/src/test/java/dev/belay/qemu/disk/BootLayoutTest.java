@@ -40,7 +40,8 @@ class BootLayoutTest {
     void toleratesCorruptPartitionTable() {
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
-            writeGpt().putLong(584, random.nextLong() >> random.nextInt(64))
+            writeGpt()
+                    .putLong(584, random.nextLong() >> random.nextInt(64))
                     .putInt(592, random.nextInt());
             assertThatCode(() -> BootLayout.of(disk.array())).doesNotThrowAnyException();
         }

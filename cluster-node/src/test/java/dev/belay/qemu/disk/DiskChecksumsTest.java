@@ -51,7 +51,8 @@ class DiskChecksumsTest {
         try (var localChecksums = checksums(disk);
                 var peerChecksums = checksums(peerDisk)) {
             var ranges = localChecksums.differingChunks(source(peerChecksums)).ranges(MAX_RANGES);
-            assertThat(peerChecksums.differingChunks(source(localChecksums)).ranges()).containsExactlyElementsOf(ranges);
+            assertThat(peerChecksums.differingChunks(source(localChecksums)).ranges())
+                    .containsExactlyElementsOf(ranges);
             return ranges;
         }
     }
@@ -86,19 +87,25 @@ class DiskChecksumsTest {
         assertThat(differingRanges(disk, peerDisk)).isEmpty();
 
         write(peerDisk, 2 * CHUNK_BYTES - 1, (byte) ~bytes[2 * CHUNK_BYTES - 1]);
-        assertThat(differingRanges(disk, peerDisk)).containsExactly(new Range(CHUNK_BYTES, CHUNK_BYTES));
+        assertThat(differingRanges(disk, peerDisk))
+                .containsExactly(new Range(CHUNK_BYTES, CHUNK_BYTES));
         write(peerDisk, 2 * CHUNK_BYTES, (byte) ~bytes[2 * CHUNK_BYTES]);
-        assertThat(differingRanges(disk, peerDisk)).containsExactly(new Range(CHUNK_BYTES, 2 * CHUNK_BYTES));
+        assertThat(differingRanges(disk, peerDisk))
+                .containsExactly(new Range(CHUNK_BYTES, 2 * CHUNK_BYTES));
         write(peerDisk, DISK_BYTES - 1, (byte) ~bytes[DISK_BYTES - 1]);
         assertThat(differingRanges(disk, peerDisk))
-                .containsExactly(new Range(CHUNK_BYTES, 2 * CHUNK_BYTES), new Range(8 * CHUNK_BYTES, 512));
+                .containsExactly(
+                        new Range(CHUNK_BYTES, 2 * CHUNK_BYTES), new Range(8 * CHUNK_BYTES, 512));
     }
 
     /** With predictable hashes, a guest could write colliding data. */
     @Test
     void hashesDependOnKey() throws IOException {
         var disk = createDisk("local", DISK_BYTES);
-        assertThat(DiskChecksums.of(disk, HASH_KEY + 2, (_, _) -> {}).differingChunks(source(checksums(disk))).ranges())
+        assertThat(
+                        DiskChecksums.of(disk, HASH_KEY + 2, (_, _) -> {})
+                                .differingChunks(source(checksums(disk)))
+                                .ranges())
                 .containsExactly(new Range(0, DISK_BYTES));
     }
 
@@ -107,7 +114,8 @@ class DiskChecksumsTest {
         var disk = createDisk("local", DISK_BYTES);
         write(disk, 5 * CHUNK_BYTES + 77, (byte) 1);
 
-        assertThat(differingRanges(disk, createDisk("peer", DISK_BYTES))).containsExactly(new Range(5 * CHUNK_BYTES, CHUNK_BYTES));
+        assertThat(differingRanges(disk, createDisk("peer", DISK_BYTES)))
+                .containsExactly(new Range(5 * CHUNK_BYTES, CHUNK_BYTES));
     }
 
     /** The number of ranges is limited so that they can be passed to QEMU quickly. */
@@ -142,7 +150,11 @@ class DiskChecksumsTest {
         write(disk, 3 * CHUNK_BYTES, (byte) 1);
         write(disk, 6 * CHUNK_BYTES, (byte) 1);
         var progressReports = new ArrayList<String>();
-        DiskChecksums.of(disk, HASH_KEY, (done, total) -> progressReports.add(done / CHUNK_BYTES + " of " + total / CHUNK_BYTES));
+        DiskChecksums.of(
+                disk,
+                HASH_KEY,
+                (done, total) ->
+                        progressReports.add(done / CHUNK_BYTES + " of " + total / CHUNK_BYTES));
 
         assertThat(progressReports).contains("1 of 2").endsWith("2 of 2");
     }
@@ -150,7 +162,8 @@ class DiskChecksumsTest {
     @Test
     void limitsTotalHashSizeForLargeDisks() {
         long tebibyte = 1L << 40;
-        assertThat(DiskChecksums.totalHashBytes(30L << 30)).isEqualTo(30 * 4096 * DiskChecksums.HASH_BYTES);
+        assertThat(DiskChecksums.totalHashBytes(30L << 30))
+                .isEqualTo(30 * 4096 * DiskChecksums.HASH_BYTES);
         assertThat(DiskChecksums.totalHashBytes(16 * tebibyte)).isLessThanOrEqualTo(8 << 20);
     }
 
@@ -161,7 +174,9 @@ class DiskChecksumsTest {
         var md5 = MessageDigest.getInstance("MD5");
         md5.update(new byte[] {0, 0, 0, 0, 0, 0, 0, 5});
 
-        assertThat(DiskChecksums.of(Files.write(dir.resolve("local"), bytes), 5, (_, _) -> {}).bytes())
+        assertThat(
+                        DiskChecksums.of(Files.write(dir.resolve("local"), bytes), 5, (_, _) -> {})
+                                .bytes())
                 .isEqualTo(ByteBuffer.wrap(md5.digest(bytes)));
     }
 
@@ -173,6 +188,7 @@ class DiskChecksumsTest {
         write(disk, 0, (byte) 0);
         assertThat(differingRanges(disk, peerDisk)).isEmpty();
         write(disk, 0, (byte) 1);
-        assertThat(differingRanges(disk, peerDisk)).containsExactly(new Range(0, DiskChecksums.chunkSize(size)));
+        assertThat(differingRanges(disk, peerDisk))
+                .containsExactly(new Range(0, DiskChecksums.chunkSize(size)));
     }
 }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.NoQemuSettings;
 import dev.belay.qemu.host.HostBoot;
@@ -64,7 +64,8 @@ class DiskCopyAfterRebootTest {
     private void simulateReboot() throws IOException {
         var baseFile = diskCopies.paths().baseFile(VM);
         assertThat(baseFile).content().contains(HostBoot.currentId());
-        Files.writeString(baseFile, Files.readString(baseFile).replace(HostBoot.currentId(), "another"));
+        Files.writeString(
+                baseFile, Files.readString(baseFile).replace(HostBoot.currentId(), "another"));
     }
 
     private Optional<Epoch> prepareNextSync() throws IOException {
@@ -135,19 +136,24 @@ class DiskCopyAfterRebootTest {
 
     @Test
     void legacyBaseMarkerIsValidOnlyUntilReboot() throws IOException {
-        var legacyMarker = "{\"epoch\": {\"value\": 8}, \"boot\": \"%s\"}".formatted(HostBoot.currentId());
+        var legacyMarker =
+                "{\"epoch\": {\"value\": 8}, \"boot\": \"%s\"}".formatted(HostBoot.currentId());
         Files.writeString(diskCopies.paths().baseFile(VM), legacyMarker);
         assertThat(prepareNextSync()).contains(EPOCH);
 
         diskCopies.markSynced(VM, EPOCH.next());
-        Files.writeString(diskCopies.paths().baseFile(VM), legacyMarker.replace(HostBoot.currentId(), "another"));
-        assertThat(diskCopies.prepareForSync(SPEC, EPOCH.next().next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        Files.writeString(
+                diskCopies.paths().baseFile(VM),
+                legacyMarker.replace(HostBoot.currentId(), "another"));
+        assertThat(diskCopies.prepareForSync(SPEC, EPOCH.next().next(), DiskHistory.HAS_RUN, false))
+                .isEmpty();
     }
 
     @ParameterizedTest
     @CsvSource({"false,false,false", "true,false,true", "true,true,false"})
     void baseEpochSurvivesPowerCutIfFileIsOriginalAndHasFlushCounter(
-            boolean hasFlushCounter, boolean isReplaced, boolean keepsBaseEpoch) throws IOException {
+            boolean hasFlushCounter, boolean isReplaced, boolean keepsBaseEpoch)
+            throws IOException {
         simulateReboot();
         if (isReplaced) {
             Files.move(

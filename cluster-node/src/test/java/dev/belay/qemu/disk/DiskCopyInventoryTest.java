@@ -3,11 +3,11 @@ package dev.belay.qemu.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
 import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.TestProgram;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;

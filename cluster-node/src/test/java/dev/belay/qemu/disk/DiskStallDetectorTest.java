@@ -67,7 +67,8 @@ class DiskStallDetectorTest {
 
         isNeeded.set(true);
         detector.start();
-        await().atMost(TIMEOUT).until(() -> Files.exists(directory.resolve(DiskStallDetector.PROBE_FILE)));
+        await().atMost(TIMEOUT)
+                .until(() -> Files.exists(directory.resolve(DiskStallDetector.PROBE_FILE)));
         // A slow test disk may briefly be reported as stalled.
         await().atMost(TIMEOUT).untilFalse(isStalled);
     }

@@ -70,7 +70,8 @@ class FormerVmDisksTest {
     }
 
     private void assertClaimRestoresOldDisks() throws IOException {
-        new FormerVmDisks(paths, markers, (_, _) -> {}).claimDirectory(VM, new Epoch(8), INHERITING_HISTORY);
+        new FormerVmDisks(paths, markers, (_, _) -> {})
+                .claimDirectory(VM, new Epoch(8), INHERITING_HISTORY);
         assertThat(paths.copyFile(VM, "root")).hasContent("old");
     }
 
@@ -102,6 +103,7 @@ class FormerVmDisksTest {
         Files.createDirectory(paths.directory(VM));
         Files.writeString(paths.directory(VM).resolve("notes.txt"), "admin notes");
         assertClaimRestoresOldDisks();
-        assertThat(paths.setAsideDirectory(VM, new Epoch(8)).resolve("notes.txt")).hasContent("admin notes");
+        assertThat(paths.setAsideDirectory(VM, new Epoch(8)).resolve("notes.txt"))
+                .hasContent("admin notes");
     }
 }

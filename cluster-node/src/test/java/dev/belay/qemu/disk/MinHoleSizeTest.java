@@ -7,7 +7,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class MinHoleSizeTest {
     @ParameterizedTest
-    @CsvSource({"10, 100, 100, 1024", "10, 100, 99, 64", "10, 8000, 160, 1024", "10, 8000, 159, 64"})
+    @CsvSource({
+        "10, 100, 100, 1024",
+        "10, 100, 99, 64",
+        "10, 8000, 160, 1024",
+        "10, 8000, 159, 64"
+    })
     void fillsSmallHolesOnlyIfFreeSpaceIsSufficient(
             long dataGiB, long diskGiB, long freeGiB, long expectedMinHoleKiB) {
         assertThat(QemuImg.minHoleBytes(dataGiB << 30, diskGiB << 30, freeGiB << 30))

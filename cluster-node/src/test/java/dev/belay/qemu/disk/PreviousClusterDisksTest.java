@@ -3,10 +3,10 @@ package dev.belay.qemu.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import java.io.IOException;
@@ -92,9 +92,12 @@ class PreviousClusterDisksTest {
 
     @Test
     void partialCopyIsStillReportedAsIncomplete() throws IOException {
-        new DiskCopyMarkers(paths).writeMarker(VM, new Marker(Marker.Kind.FILLING, new Epoch(2), List.of("root")));
+        new DiskCopyMarkers(paths)
+                .writeMarker(VM, new Marker(Marker.Kind.FILLING, new Epoch(2), List.of("root")));
         diskCopies.setAllAside();
-        assertThat(new DiskCopyInventory(FormerVmDisksTest.settings(dir)).previousClusterWarnings(SPEC))
+        assertThat(
+                        new DiskCopyInventory(FormerVmDisksTest.settings(dir))
+                                .previousClusterWarnings(SPEC))
                 .hasSize(1)
                 .first()
                 .asString()

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
 import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
@@ -138,7 +138,9 @@ class RealDiskCopyFilesTest {
         }
         diskCopies.markSynced(VM, EPOCH);
 
-        assertThatThrownBy(() -> new DiskCopyFiles(settings).prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true))
+        assertThatThrownBy(() ->
+                        new DiskCopyFiles(settings)
+                                .prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true))
                 .hasMessageContaining("is stale");
         assertThat(Files.readString(copyFile)).startsWith("newest");
         diskCopies.prepareForStart(spec, EPOCH, DiskHistory.HAS_RUN);
@@ -152,8 +154,7 @@ class RealDiskCopyFilesTest {
      * reason must not modify the existing copy, which may be the only copy left.
      */
     @Test
-    void syncPreservesExistingCopyWhenImageIsMissing()
-            throws IOException {
+    void syncPreservesExistingCopyWhenImageIsMissing() throws IOException {
         var image = Files.write(dir.resolve("image.raw"), new byte[8192]);
         var disk = new DiskSpec("a", DiskKind.MIRRORED, Optional.of(image.toString()), "raw", 0);
         var spec = spec(disk);
@@ -167,7 +168,9 @@ class RealDiskCopyFilesTest {
 
         var diskWithoutCopy = new DiskSpec("b", DiskKind.MIRRORED, disk.path(), "raw", 0);
         var twoDiskSpec = spec.withDisks(List.of(disk, diskWithoutCopy));
-        assertThatThrownBy(() -> diskCopies.prepareForSync(twoDiskSpec, EPOCH.next(), DiskHistory.HAS_RUN, false))
+        assertThatThrownBy(() ->
+                        diskCopies.prepareForSync(
+                                twoDiskSpec, EPOCH.next(), DiskHistory.HAS_RUN, false))
                 .hasMessageContaining("sizeMiB");
 
         assertThat(readByte(copyFile, 0)).isEqualTo(68);
@@ -185,7 +188,8 @@ class RealDiskCopyFilesTest {
         var spec = spec(disk("a"), disk("b"));
         assertThat(diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, false)).isEmpty();
         for (var disk : spec.disks()) {
-            try (var file = new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+            try (var file =
+                    new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
                 file.write(68);
             }
         }
@@ -196,7 +200,9 @@ class RealDiskCopyFilesTest {
     @Test
     void unmodifiedCopyHasBaseEpoch() throws IOException {
         var spec = createSyncedCopies();
-        assertThat(new DiskCopyFiles(settings).prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
+        assertThat(
+                        new DiskCopyFiles(settings)
+                                .prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
                 .contains(EPOCH);
         for (var disk : spec.disks()) {
             assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 0)).isEqualTo(68);
@@ -204,20 +210,24 @@ class RealDiskCopyFilesTest {
         // The copy is still unusable until the sync completes.
         assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
         // The interrupted sync may have overwritten parts of the copy, so it has no base epoch.
-        assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false))
+                .isEmpty();
         // The data is kept, so that only the differences have to be transferred.
-        assertThat(readByte(diskCopies.paths().copyFile(VM, spec.disks().getFirst()), 0)).isEqualTo(68);
+        assertThat(readByte(diskCopies.paths().copyFile(VM, spec.disks().getFirst()), 0))
+                .isEqualTo(68);
     }
 
     @Test
     void possiblyModifiedCopyHasNoBaseEpoch() throws IOException {
         var spec = createSyncedCopies();
         diskCopies.prepareForStart(spec, EPOCH, DiskHistory.HAS_RUN);
-        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
+                .isEmpty();
         diskCopies.markSynced(VM, EPOCH.next());
         diskCopies.markOverlaid(VM, EPOCH.next(), List.of("a"));
         diskCopies.markMerged(VM, EPOCH.next(), spec.disks().getFirst());
-        assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false))
+                .isEmpty();
     }
 
     @Test
@@ -227,17 +237,20 @@ class RealDiskCopyFilesTest {
         var bootId = Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
         assertThat(baseFile).content().contains(bootId);
         Files.writeString(baseFile, Files.readString(baseFile).replace(bootId, "another"));
-        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
+                .isEmpty();
     }
 
     @Test
     void recreatesCopyWithWrongSize() throws IOException {
         var spec = createSyncedCopies();
         try (var file =
-                new RandomAccessFile(diskCopies.paths().copyFile(VM, spec.disks().getLast()).toFile(), "rw")) {
+                new RandomAccessFile(
+                        diskCopies.paths().copyFile(VM, spec.disks().getLast()).toFile(), "rw")) {
             file.setLength(512);
         }
-        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
+                .isEmpty();
         assertThat(diskCopies.paths().copyFile(VM, spec.disks().getLast())).hasSize(MIB);
     }
 
@@ -245,7 +258,8 @@ class RealDiskCopyFilesTest {
     private void simulateGuestRun(int value, DiskSpec disk) throws IOException {
         diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
         diskCopies.markInUse(VM);
-        try (var file = new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+        try (var file =
+                new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
             file.write(value);
         }
     }
@@ -282,7 +296,8 @@ class RealDiskCopyFilesTest {
         assertThat(readByte(diskCopies.paths().copyFile(VM, disk("a")), 0)).isZero();
         assertThat(readByte(setAsideFile(), 0)).isEqualTo(69);
         // The copy now belongs to the new VM, so a second sync does not set it aside.
-        diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH.next(), new DiskHistory(EPOCH, true), true);
+        diskCopies.prepareForSync(
+                spec(disk("a")), NEXT_EPOCH.next(), new DiskHistory(EPOCH, true), true);
         assertThat(dir.resolve("data/legs").toFile().list()).hasSize(2);
     }
 
@@ -336,7 +351,13 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForStart(spec, NEXT_EPOCH, RECREATED_VM_HISTORY);
         assertThat(readByte(diskCopies.paths().copyFile(VM, disk("b")), 0)).isZero();
         for (var overlay : List.of("b.active.e8.qcow2", "b.hidden.e8.qcow2")) {
-            runQemuImg("commit", "-q", "-d", "-f", "qcow2", setAsideDirectory().resolve(overlay).toString());
+            runQemuImg(
+                    "commit",
+                    "-q",
+                    "-d",
+                    "-f",
+                    "qcow2",
+                    setAsideDirectory().resolve(overlay).toString());
         }
         assertThat(readByte(setAsideDirectory().resolve("b.raw"), 0)).isEqualTo(74);
         assertThat(readByte(diskCopies.paths().copyFile(VM, disk("b")), 0)).isZero();
@@ -348,7 +369,8 @@ class RealDiskCopyFilesTest {
     void discardsUnusedCopyFromFailedFirstStart(long formerVmEpoch) throws IOException {
         diskCopies.prepareForStart(spec(disk("a")), EPOCH, DiskHistory.NONE);
         Files.writeString(diskCopies.paths().copyFile(VM, disk("a")), "half an image");
-        diskCopies.prepareForStart(spec(disk("a")), NEXT_EPOCH, new DiskHistory(new Epoch(formerVmEpoch), false));
+        diskCopies.prepareForStart(
+                spec(disk("a")), NEXT_EPOCH, new DiskHistory(new Epoch(formerVmEpoch), false));
         assertThat(diskCopies.paths().copyFile(VM, disk("a"))).hasSize(MIB);
         assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
     }
@@ -361,7 +383,9 @@ class RealDiskCopyFilesTest {
     void doesNotRecreateMissingDiskOfVmThatHasRun() throws IOException {
         simulateGuestRun(70, disk("a"));
         Files.delete(diskCopies.paths().copyFile(VM, disk("a")));
-        assertThatThrownBy(() -> diskCopies.prepareForStart(spec(disk("a")), EPOCH.next(), DiskHistory.HAS_RUN))
+        assertThatThrownBy(() ->
+                        diskCopies.prepareForStart(
+                                spec(disk("a")), EPOCH.next(), DiskHistory.HAS_RUN))
                 .hasMessageContaining("is missing from")
                 .hasMessageContaining("data/legs/web/a.raw");
         assertThat(diskCopies.paths().copyFile(VM, disk("a"))).doesNotExist();
@@ -390,7 +414,8 @@ class RealDiskCopyFilesTest {
         var mountPoint = Files.createDirectories(dir.resolve("data/legs")).toString();
         run("mount", "-t", "tmpfs", "-o", "size=2m", "small", mountPoint);
         try {
-            assertThatThrownBy(() -> diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE))
+            assertThatThrownBy(
+                            () -> diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE))
                     .hasMessageContaining("needs 4 MiB for a copy")
                     .hasMessageContaining("Free up space");
             assertThat(dir.resolve("data/legs/web").toFile().list())
@@ -415,15 +440,18 @@ class RealDiskCopyFilesTest {
                     .isInstanceOf(DiskCopySpace.Insufficient.class)
                     .asString()
                     .contains("is 64 TiB", "file size of 15.9 TiB");
-            assertThatThrownBy(() -> diskCopies.prepareForStart(spec(hugeDisk), EPOCH, DiskHistory.NONE))
+            assertThatThrownBy(() ->
+                            diskCopies.prepareForStart(spec(hugeDisk), EPOCH, DiskHistory.NONE))
                     .hasMessageContaining("file size of 15.9 TiB");
 
-            var overcommittedDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 1024);
+            var overcommittedDisk =
+                    new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 1024);
             assertThat(space.checkCapacity(VM, overcommittedDisk))
                     .isInstanceOf(DiskCopySpace.Overcommitted.class)
                     .asString()
                     .contains("grow to 1 GiB");
-            assertThat(space.checkCapacity(VM, disk("b"))).isEqualTo(new DiskCopySpace.Sufficient());
+            assertThat(space.checkCapacity(VM, disk("b")))
+                    .isEqualTo(new DiskCopySpace.Sufficient());
             assertThat(Files.list(Path.of(mountPoint))).allMatch(file -> !file.toFile().isHidden());
         } finally {
             run("umount", mountPoint);
@@ -482,14 +510,16 @@ class RealDiskCopyFilesTest {
     private static final DiskSpec DATA_DISK = disk("b");
 
     /** The history of a VM that ran with the root disk before the data disk was added. */
-    private static final DiskHistory HISTORY_WITH_ADDED_DISK = DiskHistory.HAS_RUN.withDisks(List.of("b"), List.of());
+    private static final DiskHistory HISTORY_WITH_ADDED_DISK =
+            DiskHistory.HAS_RUN.withDisks(List.of("b"), List.of());
 
     private int firstByte(DiskSpec disk) throws IOException {
         return readByte(diskCopies.paths().copyFile(VM, disk), 0);
     }
 
     private void writeFirstByte(DiskSpec disk, int value) throws IOException {
-        try (var file = new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+        try (var file =
+                new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
             file.write(value);
         }
     }
@@ -503,13 +533,15 @@ class RealDiskCopyFilesTest {
 
         // An unused disk is recreated at every start, because its image may have changed.
         writeFirstByte(DATA_DISK, 66);
-        diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), HISTORY_WITH_ADDED_DISK);
+        diskCopies.prepareForStart(
+                spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), HISTORY_WITH_ADDED_DISK);
         assertThat(firstByte(DATA_DISK)).isZero();
 
         // Once the disk is marked as in use, a guest may have written to it, so it is kept.
         diskCopies.markInUse(VM);
         writeFirstByte(DATA_DISK, 66);
-        diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next().next(), HISTORY_WITH_ADDED_DISK);
+        diskCopies.prepareForStart(
+                spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next().next(), HISTORY_WITH_ADDED_DISK);
         assertThat(firstByte(DATA_DISK)).isEqualTo(66);
         assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
     }
@@ -520,7 +552,9 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH, HISTORY_WITH_ADDED_DISK);
         diskCopies.markInUse(VM);
         Files.delete(diskCopies.paths().copyFile(VM, DATA_DISK));
-        assertThatThrownBy(() -> diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN))
+        assertThatThrownBy(() ->
+                        diskCopies.prepareForStart(
+                                spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN))
                 .hasMessageContaining("'b' of web is missing");
     }
 
@@ -590,10 +624,14 @@ class RealDiskCopyFilesTest {
         var newVmName = new VmName("shop");
         var orphanedDisks =
                 new OrphanedDisks(
-                        List.of(ROOT_DISK), Set.of(), List.of(new DiskHistory.EpochRange(Epoch.NONE, EPOCH)), false);
+                        List.of(ROOT_DISK),
+                        Set.of(),
+                        List.of(new DiskHistory.EpochRange(Epoch.NONE, EPOCH)),
+                        false);
         var spec = VmSpec.of(newVmName, 64).withDisks(List.of(ROOT_DISK));
         var firstEpoch = new Epoch(1);
-        diskCopies.prepareForStart(spec, firstEpoch, DiskHistory.NONE.inheritingFrom(VM, orphanedDisks));
+        diskCopies.prepareForStart(
+                spec, firstEpoch, DiskHistory.NONE.inheritingFrom(VM, orphanedDisks));
         assertThat(readByte(diskCopies.paths().copyFile(newVmName, ROOT_DISK), 0)).isEqualTo(65);
         assertThat(copiesRoot.toFile().list()).containsExactly("shop");
         // The disks now belong to the new VM, and use its epochs.

@@ -42,7 +42,8 @@ class RolledBackDiskCopiesTest {
 
     @Test
     void startFailsButCanBeRetriedOnAnotherServer() {
-        assertThatThrownBy(() -> diskCopies.prepareForStart(SPEC, new Epoch(2), DiskHistory.HAS_RUN))
+        assertThatThrownBy(
+                        () -> diskCopies.prepareForStart(SPEC, new Epoch(2), DiskHistory.HAS_RUN))
                 .isInstanceOfSatisfying(
                         HypervisorException.class,
                         e -> assertThat(e.isRetryableElsewhere()).isTrue())
@@ -69,8 +70,17 @@ class RolledBackDiskCopiesTest {
     @Test
     void inheritingVmCannotStartFromRolledBackCopies() throws IOException {
         var spec = VmSpec.of(new VmName("new-vm"), 64).withDisks(SPEC.disks());
-        var inheritance = new DiskHistory.Inheritance(VM, List.of(new DiskHistory.EpochRange(Epoch.NONE, new Epoch(1))));
-        var history = new DiskHistory(Epoch.NONE, true, List.of(), List.of(), List.of(), Optional.of(inheritance));
+        var inheritance =
+                new DiskHistory.Inheritance(
+                        VM, List.of(new DiskHistory.EpochRange(Epoch.NONE, new Epoch(1))));
+        var history =
+                new DiskHistory(
+                        Epoch.NONE,
+                        true,
+                        List.of(),
+                        List.of(),
+                        List.of(),
+                        Optional.of(inheritance));
         assertThatThrownBy(() -> diskCopies.prepareForStart(spec, new Epoch(5), history))
                 .hasMessageContaining("rolled back");
     }

@@ -27,7 +27,8 @@ class UefiVariablesTest {
         return store.array();
     }
 
-    private static void addVariable(ByteBuffer store, int state, String name, String vendorGuid, String data) {
+    private static void addVariable(
+            ByteBuffer store, int state, String name, String vendorGuid, String data) {
         store.putShort((short) 0x55AA)
                 .put((byte) state)
                 .put(new byte[33])
@@ -53,7 +54,8 @@ class UefiVariablesTest {
                         "boot entry")
                 .doesNotContain("deleted entry");
         assertThat(UefiVariables.addCertificates(updatedStore)).isEqualTo(updatedStore);
-        assertThatThrownBy(() -> UefiVariables.addCertificates(createStore(2048))).hasMessageContaining("full");
+        assertThatThrownBy(() -> UefiVariables.addCertificates(createStore(2048)))
+                .hasMessageContaining("full");
     }
 
     @Test

@@ -33,8 +33,9 @@ class DiskFullHandlerTest {
         handler.onDiskFull(0, "data");
         assertThat(handler.waitReason()).isPresent();
         await().atMost(TIMEOUT)
-                .untilAsserted(
-                        () -> assertThat(reportedReason.get()).contains("'data'", directory + " is full"));
+                .untilAsserted(() ->
+                        assertThat(reportedReason.get())
+                                .contains("'data'", directory + " is full"));
         await().atMost(TIMEOUT).until(() -> handler.waitReason().isEmpty());
         assertThat(resumeAttempts).hasValue(2);
     }
@@ -42,7 +43,9 @@ class DiskFullHandlerTest {
     @Test
     void stopsWaitingWhenReplicaTerminates() {
         var isAlive = new AtomicBoolean(true);
-        var handler = new DiskFullHandler(_ -> Optional.empty(), isAlive::get, () -> true, () -> {}, _ -> {});
+        var handler =
+                new DiskFullHandler(
+                        _ -> Optional.empty(), isAlive::get, () -> true, () -> {}, _ -> {});
 
         handler.onDiskFull(0, "data");
         isAlive.set(false);

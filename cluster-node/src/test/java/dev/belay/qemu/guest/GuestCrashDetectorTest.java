@@ -57,7 +57,9 @@ class GuestCrashDetectorTest {
     void detectsKernelPanicAtEndOfConsole() throws IOException {
         appendToConsole("x".repeat(100_000) + "\n" + PANIC);
 
-        assertThat(detector.problem().orElseThrow()).contains("halted").endsWith(": " + PANIC_REASON);
+        assertThat(detector.problem().orElseThrow())
+                .contains("halted")
+                .endsWith(": " + PANIC_REASON);
     }
 
     @Test
@@ -69,7 +71,8 @@ class GuestCrashDetectorTest {
 
     @Test
     void truncatesAndSanitizesPanicMessage() throws IOException {
-        appendToConsole("\u001b[31m[ 1.0] Kernel panic - not syncing:\u0007 \u001b[0m" + "a".repeat(5000));
+        appendToConsole(
+                "\u001b[31m[ 1.0] Kernel panic - not syncing:\u0007 \u001b[0m" + "a".repeat(5000));
 
         assertThat(detector.problem().orElseThrow())
                 .hasSizeLessThan(300)
@@ -87,7 +90,9 @@ class GuestCrashDetectorTest {
         appendToConsole(PANIC + "[    1.932] Rebooting in 1 seconds..\r\n");
         simulateResets(1);
         appendToConsole("booting\n");
-        assertThat(detector.problem().orElseThrow()).contains("reboot loop").endsWith(": " + PANIC_REASON);
+        assertThat(detector.problem().orElseThrow())
+                .contains("reboot loop")
+                .endsWith(": " + PANIC_REASON);
 
         now.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
         assertThat(detector.problem()).as("no reboot within the window").isEmpty();
@@ -95,9 +100,11 @@ class GuestCrashDetectorTest {
 
     @Test
     void stripsC1AndBidiControlCharacters() throws IOException {
-        appendToConsole("Kernel panic - not syncing: \u009b31mred\u009b \u0085\u202eback\u202c \u2066x\u2069");
+        appendToConsole(
+                "Kernel panic - not syncing: \u009b31mred\u009b \u0085\u202eback\u202c \u2066x\u2069");
 
-        assertThat(detector.problem().orElseThrow()).endsWith("Kernel panic - not syncing: red back x");
+        assertThat(detector.problem().orElseThrow())
+                .endsWith("Kernel panic - not syncing: red back x");
     }
 
     /**

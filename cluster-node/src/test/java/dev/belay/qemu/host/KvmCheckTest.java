@@ -45,7 +45,9 @@ class KvmCheckTest {
         assertThat(findFailure("echo failed to set MSR; exit 1").orElseThrow())
                 .contains("exited: failed to set MSR")
                 .matches(reason -> !KvmCheck.isConclusive(reason));
-        assertThat(findFailure("echo KVM internal error. Suberror: 1; exec sleep 600").orElseThrow())
+        assertThat(
+                        findFailure("echo KVM internal error. Suberror: 1; exec sleep 600")
+                                .orElseThrow())
                 .contains("Suberror: 1");
         assertThat(findFailure("while :; do :; done").orElseThrow())
                 .contains("no progress")

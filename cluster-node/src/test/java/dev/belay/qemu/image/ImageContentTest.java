@@ -2,8 +2,8 @@ package dev.belay.qemu.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.qemu.image.ImageContent.Unsupported;
 import dev.belay.qemu.image.ImageContent.Unrecognized;
+import dev.belay.qemu.image.ImageContent.Unsupported;
 import java.nio.charset.StandardCharsets;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -37,16 +37,17 @@ class ImageContentTest {
 
     @ParameterizedTest
     @MethodSource("unsupportedFiles")
-    void suggestsCommandForUnsupportedFile(
-            String file, String header, String remedy) {
+    void suggestsCommandForUnsupportedFile(String file, String header, String remedy) {
         assertThat(ImageContent.of(header.getBytes(StandardCharsets.ISO_8859_1), file))
                 .isInstanceOfSatisfying(
-                        Unsupported.class, unsupported -> assertThat(unsupported.remedy()).isEqualTo(remedy));
+                        Unsupported.class,
+                        unsupported -> assertThat(unsupported.remedy()).isEqualTo(remedy));
     }
 
     @Test
     void classifiesContentWithoutSignatureAsUnrecognized() {
-        assertThat(ImageContent.of(new byte[ImageContent.HEAD_BYTES], "/srv/a")).isEqualTo(new Unrecognized());
+        assertThat(ImageContent.of(new byte[ImageContent.HEAD_BYTES], "/srv/a"))
+                .isEqualTo(new Unrecognized());
         assertThat(ImageContent.of(new byte[0], "/srv/a")).isEqualTo(new Unrecognized());
     }
 }

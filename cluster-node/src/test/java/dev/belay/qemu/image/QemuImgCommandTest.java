@@ -25,7 +25,8 @@ class QemuImgCommandTest {
                         .withoutSmallHoles()
                         .withDirectWrites(true)
                         .with("my disk");
-        assertThat(command.toTool().run().output()).isEqualTo("convert|-p|-S|1M|-t|none|my disk|19\n");
+        assertThat(command.toTool().run().output())
+                .isEqualTo("convert|-p|-S|1M|-t|none|my disk|19\n");
     }
 
     @Test

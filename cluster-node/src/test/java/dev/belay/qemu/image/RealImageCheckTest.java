@@ -60,7 +60,8 @@ class RealImageCheckTest {
         iso.putInt(0x8000 + 80, DATA_BYTES / 2048).putShort(0x8000 + 128, (short) 2048);
 
         assertThat(isoProblem(iso.array())).isEmpty();
-        assertThat(isoProblem(Arrays.copyOf(iso.array(), DATA_BYTES / 2))).contains("'cd'", "truncated");
+        assertThat(isoProblem(Arrays.copyOf(iso.array(), DATA_BYTES / 2)))
+                .contains("'cd'", "truncated");
         assertThat(isoProblem(new byte[0])).contains("is empty");
         assertThat(isoProblem(new byte[] {0x1f, (byte) 0x8b, 8})).contains("gunzip");
         assertThat(isoProblem("<html>404".getBytes(StandardCharsets.UTF_8))).contains("a web page");
@@ -85,7 +86,8 @@ class RealImageCheckTest {
         "vhdx,  disk.img,    MIRRORED,  qemu-img convert -f vhdx",
         "vdi,   disk.raw,    EPHEMERAL, qemu-img convert -f vdi",
     })
-    void detectsFormatWhenUnspecified(String actualFormat, String name, DiskKind kind, String expectedFormatOrError) {
+    void detectsFormatWhenUnspecified(
+            String actualFormat, String name, DiskKind kind, String expectedFormatOrError) {
         var file = createImage(name, "-f", actualFormat);
 
         switch (imageCheck.detectFormat(disk(kind, file, "", 0), file)) {
@@ -127,7 +129,8 @@ class RealImageCheckTest {
     void rejectsDiskSmallerThanItsImage() {
         var image = createImage("small.img", "-f", "qcow2");
 
-        assertThat(imageCheck.problems(disk(DiskKind.MIRRORED, image, "qcow2", 5), image)).isEmpty();
+        assertThat(imageCheck.problems(disk(DiskKind.MIRRORED, image, "qcow2", 5), image))
+                .isEmpty();
         assertThat(imageCheck.problems(disk(DiskKind.MIRRORED, image, "qcow2", 1), image))
                 .singleElement()
                 .asString()
@@ -150,8 +153,8 @@ class RealImageCheckTest {
                     .hasValueSatisfying(reason -> assertThat(reason).contains(image, "truncated"));
         }
         assertThat(imageCheck.newDiskProblem(disk(DiskKind.EPHEMERAL, child, "qcow2", 0), child))
-                .hasValueSatisfying(
-                        reason -> assertThat(reason).contains("backing file " + image, "truncated"));
+                .hasValueSatisfying(reason ->
+                        assertThat(reason).contains("backing file " + image, "truncated"));
     }
 
     @ParameterizedTest
@@ -166,7 +169,8 @@ class RealImageCheckTest {
     void acceptsCompleteImageWithAnyCreationOptions(String options) throws IOException {
         var image = createImageWithData(options);
 
-        assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image)).isEmpty();
+        assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
+                .isEmpty();
     }
 
     /**
@@ -180,7 +184,8 @@ class RealImageCheckTest {
                 var _ = file.lock(101, 1, true)) {
             assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
                     .hasValueSatisfying(reason -> assertThat(reason).contains("is in use"));
-            assertThat(imageCheck.newDiskProblem(disk(DiskKind.SHARED, image, "qcow2", 0), image)).isEmpty();
+            assertThat(imageCheck.newDiskProblem(disk(DiskKind.SHARED, image, "qcow2", 0), image))
+                    .isEmpty();
         }
     }
 

@@ -81,10 +81,12 @@ class DomainDefinitionTest {
 
     @Test
     void rejectsXenHvmAndOversizedXmlAndDoctype() {
-        assertThatThrownBy(() -> parseSpec(XML.replace("'kvm'", "'xen'"))).hasMessageContaining("HVM");
+        assertThatThrownBy(() -> parseSpec(XML.replace("'kvm'", "'xen'")))
+                .hasMessageContaining("HVM");
         assertThatThrownBy(() -> parseSpec(XML.formatted(" ".repeat(DomainDefinition.MAX_BYTES))))
                 .hasMessageContaining("32 KiB");
-        assertThatThrownBy(() -> parseSpec("<!DOCTYPE domain>" + XML)).hasMessageContaining("DOCTYPE");
+        assertThatThrownBy(() -> parseSpec("<!DOCTYPE domain>" + XML))
+                .hasMessageContaining("DOCTYPE");
     }
 
     @Test
@@ -111,8 +113,12 @@ class DomainDefinitionTest {
     void escapesXmlCharactersWhenReplacingDiskPaths() {
         var pathWithMarkup = "/srv/'\"/><x>&";
         assertThat(
-                        parseSpec(new DomainDefinition(XML)
-                                        .withFiles(Map.of("/srv/a & b.qcow2", Path.of(pathWithMarkup))))
+                        parseSpec(
+                                        new DomainDefinition(XML)
+                                                .withFiles(
+                                                        Map.of(
+                                                                "/srv/a & b.qcow2",
+                                                                Path.of(pathWithMarkup))))
                                 .files())
                 .contains(pathWithMarkup);
     }
@@ -125,7 +131,10 @@ class DomainDefinitionTest {
             int position = random.nextInt(XML.length());
             try {
                 var spec =
-                        parseSpec(new StringBuilder(XML).delete(position, position + random.nextInt(12)).toString());
+                        parseSpec(
+                                new StringBuilder(XML)
+                                        .delete(position, position + random.nextInt(12))
+                                        .toString());
                 assertThat(
                                 new StartDefinition(spec, StartDirectory.random())
                                         .forQemu(List.of("tap0"), List.of())
@@ -151,7 +160,9 @@ class DomainDefinitionTest {
 
         var command =
                 TpmEmulator.command(
-                        TestSettings.in(directory).build(), parseSpec(XML.formatted(tpm)), directory);
+                        TestSettings.in(directory).build(),
+                        parseSpec(XML.formatted(tpm)),
+                        directory);
 
         assertThat(command.contains(bundledEmulator.toString())).isEqualTo(usesBundledEmulator);
     }
@@ -175,6 +186,9 @@ class DomainDefinitionTest {
         DurableFile.write(localRules, "/srv/** r,");
         LibvirtHook.allowSockets(appArmorDir);
         LibvirtHook.allowSockets(appArmorDir);
-        assertThat(localRules).content().startsWith("/srv/** r,\n").containsOnlyOnce("belay-libvirt");
+        assertThat(localRules)
+                .content()
+                .startsWith("/srv/** r,\n")
+                .containsOnlyOnce("belay-libvirt");
     }
 }

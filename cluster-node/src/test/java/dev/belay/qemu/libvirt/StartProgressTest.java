@@ -2,8 +2,8 @@ package dev.belay.qemu.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.os.Tool;
 import dev.belay.os.Await;
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

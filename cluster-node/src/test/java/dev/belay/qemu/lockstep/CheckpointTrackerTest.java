@@ -49,7 +49,8 @@ class CheckpointTrackerTest {
         simulateCheckpoint(1400, 90);
         assertThat(tracker.sampleSince(1300 * NANOS_PER_MILLI))
                 .isEqualTo(new Sample(1, 0, Duration.ofMillis(90)));
-        assertThat(tracker.sampleSince(2000 * NANOS_PER_MILLI)).isEqualTo(new Sample(0, 0, Duration.ZERO));
+        assertThat(tracker.sampleSince(2000 * NANOS_PER_MILLI))
+                .isEqualTo(new Sample(0, 0, Duration.ZERO));
     }
 
     @Test

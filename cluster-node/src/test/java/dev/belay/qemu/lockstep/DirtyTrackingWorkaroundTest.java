@@ -1,11 +1,11 @@
 package dev.belay.qemu.lockstep;
 
-import dev.belay.qemu.replication.PairQmp;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.qemu.BareQemu;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -33,8 +33,7 @@ class DirtyTrackingWorkaroundTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"pc", "q35"})
-    void flushesEveryTlbWithoutChangingGuestState(String machine)
-            throws IOException {
+    void flushesEveryTlbWithoutChangingGuestState(String machine) throws IOException {
         try (var qemu = new BareQemu(dir, "-machine", machine + ",accel=tcg", "-smp", "2")) {
             var qmp = qemu.qmp();
             // Wait until the firmware has probed the devices and mapped its memory.
@@ -56,7 +55,8 @@ class DirtyTrackingWorkaroundTest {
     }
 
     private static long tlbFlushCount(PairQmp qmp) {
-        return TLB_FLUSHES.matcher(runMonitorCommand(qmp, "info jit"))
+        return TLB_FLUSHES
+                .matcher(runMonitorCommand(qmp, "info jit"))
                 .results()
                 .mapToLong(match -> Long.parseLong(match.group(1)))
                 .sum();
@@ -75,7 +75,10 @@ class DirtyTrackingWorkaroundTest {
                             return runMonitorCommand(qmp, "i /w 0xcfc");
                         })
                         .toList();
-        runMonitorCommand(qmp, "o /w 0xcf8 " + selectedAddress.substring(selectedAddress.indexOf('=') + 1).strip());
+        runMonitorCommand(
+                qmp,
+                "o /w 0xcf8 "
+                        + selectedAddress.substring(selectedAddress.indexOf('=') + 1).strip());
         return Stream.concat(Stream.of(selectedAddress), pamRegisters.stream()).toList();
     }
 

@@ -55,9 +55,11 @@ class HeldFramesTest {
         var markedFrame = ipv6Frame(6, 1, 80);
         markedFrame[16] = 1;
         assertThat(releasedFrames).hasSize(1);
-        assertThat(asSeenAtTap(releasedFrames.getFirst(), VNET_HEADER_BYTES)).isEqualTo(markedFrame);
+        assertThat(asSeenAtTap(releasedFrames.getFirst(), VNET_HEADER_BYTES))
+                .isEqualTo(markedFrame);
         heldFrames.accept(markedFrame);
-        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), VNET_HEADER_BYTES))).hasSize(1);
+        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), VNET_HEADER_BYTES)))
+                .hasSize(1);
         assertThat(heldFrames.isEmpty()).isTrue();
     }
 
@@ -68,7 +70,8 @@ class HeldFramesTest {
         previousProcess.accept(ipv6Frame(6, 1, 80));
         heldFrames.accept(ipv6Frame(6, 1, 80));
 
-        assertThat(heldFrames.accept(asSeenAtTap(previousProcess.ticket(), VNET_HEADER_BYTES))).isEmpty();
+        assertThat(heldFrames.accept(asSeenAtTap(previousProcess.ticket(), VNET_HEADER_BYTES)))
+                .isEmpty();
     }
 
     @Test

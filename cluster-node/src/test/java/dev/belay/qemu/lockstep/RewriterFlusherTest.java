@@ -64,7 +64,8 @@ class RewriterFlusherTest {
                 flusher.flush();
 
                 for (int frame = 1; frame <= 2; frame++) {
-                    assertThat(forwardedFrames.readNBytes(forwardedFrames.readInt())).startsWith(2, 0, 0, 0, 0, 2);
+                    assertThat(forwardedFrames.readNBytes(forwardedFrames.readInt()))
+                            .startsWith(2, 0, 0, 0, 0, 2);
                 }
             }
         }

@@ -1,6 +1,5 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.replication.PairQmp;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -15,6 +14,7 @@ import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
+import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -145,7 +145,10 @@ class ResumeGuardTest {
         var client =
                 Await.result(
                         QmpClient.connect(
-                                socket, TIMEOUT, listener, QmpRecorder.toFile(Path.of(socket + ".log"))));
+                                socket,
+                                TIMEOUT,
+                                listener,
+                                QmpRecorder.toFile(Path.of(socket + ".log"))));
         return new PairQmp(
                 new RunRight(
                         new VmName("web"),

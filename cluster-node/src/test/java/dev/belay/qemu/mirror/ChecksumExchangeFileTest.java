@@ -63,7 +63,11 @@ class ChecksumExchangeFileTest {
 
             file.writeResponse(68, checksums);
             ResponseHeader.parse(read()).requireMatch(68, DISK_BYTES);
-            assertThat(ByteBuffer.wrap(read(), ChecksumExchangeFile.CHECKSUMS_OFFSET, DiskChecksums.totalHashBytes(DISK_BYTES)))
+            assertThat(
+                            ByteBuffer.wrap(
+                                    read(),
+                                    ChecksumExchangeFile.CHECKSUMS_OFFSET,
+                                    DiskChecksums.totalHashBytes(DISK_BYTES)))
                     .isEqualTo(checksums.bytes());
         }
     }
@@ -89,7 +93,8 @@ class ChecksumExchangeFileTest {
     void rejectsResponseForDifferentDiskSize() throws IOException {
         try (var file = ChecksumExchangeFile.create(path(), DISK_BYTES)) {
             file.writeResponse(68, checksums);
-            assertThatThrownBy(() -> ResponseHeader.parse(read()).requireMatch(68, DISK_BYTES + 512))
+            assertThatThrownBy(
+                            () -> ResponseHeader.parse(read()).requireMatch(68, DISK_BYTES + 512))
                     .hasMessageContaining("expected checksums");
         }
     }

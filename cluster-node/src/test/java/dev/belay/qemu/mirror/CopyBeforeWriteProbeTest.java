@@ -1,6 +1,5 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.replication.PairQmp;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -8,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.BareQemu;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,10 +48,10 @@ class CopyBeforeWriteProbeTest {
             qmp.run("blockdev-backup", backupJobArgs());
             // This write forces a copy of the old block long before the job reaches it.
             write(qmp, "cbw-filter", OFFSET_NEAR_END);
-            await().atMost(TIMEOUT)
-                    .until(() -> job(qmp).path("status").asText().equals("pending"));
+            await().atMost(TIMEOUT).until(() -> job(qmp).path("status").asText().equals("pending"));
             assertThat(job(qmp).has("error")).isFalse();
-            assertThat(new CopyBeforeWriteProbe(qmp, "cbw-filter").isSnapshotIntact()).isEqualTo(!injectError);
+            assertThat(new CopyBeforeWriteProbe(qmp, "cbw-filter").isSnapshotIntact())
+                    .isEqualTo(!injectError);
             assertThat(qmp.nodes()).doesNotContainKey("probe");
         }
     }
@@ -89,7 +89,8 @@ class CopyBeforeWriteProbeTest {
     private static void addErrorInjector(PairQmp qmp, boolean injectError) {
         var blkdebugOptions = blockNodeOptions("blkdebug", "errors").put("image", "target");
         if (injectError) {
-            blkdebugOptions.putArray("inject-error")
+            blkdebugOptions
+                    .putArray("inject-error")
                     .addObject()
                     .put("event", "none")
                     .put("iotype", "write")
@@ -106,7 +107,9 @@ class CopyBeforeWriteProbeTest {
         qmp.run("object-add", group);
         qmp.run(
                 "blockdev-add",
-                blockNodeOptions("throttle", "throttled").put("throttle-group", "slow").put("file", "errors"));
+                blockNodeOptions("throttle", "throttled")
+                        .put("throttle-group", "slow")
+                        .put("file", "errors"));
     }
 
     private static ObjectNode blockNodeOptions(String driver, String name) {
@@ -117,6 +120,8 @@ class CopyBeforeWriteProbeTest {
         qmp.run(
                 "human-monitor-command",
                 QmpClient.arguments()
-                        .put("command-line", "qemu-io %s \"write %d 64k\"".formatted(blockNodeName, offset)));
+                        .put(
+                                "command-line",
+                                "qemu-io %s \"write %d 64k\"".formatted(blockNodeName, offset)));
     }
 }

@@ -1,8 +1,8 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.replication.CopyTimeEstimator;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.qemu.replication.CopyTimeEstimator;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
@@ -53,7 +53,8 @@ class DiskAllocationTest {
 
         for (int second = 0; second <= 4; second++) {
             long copiedBytes = allocation.bytesBefore(second * allocation.totalBytes() / 8);
-            estimator.recordProgress(copiedBytes, allocation.totalBytes() - copiedBytes, Duration.ofSeconds(second));
+            estimator.recordProgress(
+                    copiedBytes, allocation.totalBytes() - copiedBytes, Duration.ofSeconds(second));
         }
 
         assertThat(estimator.remainingTime()).contains(Duration.ofSeconds(4));

@@ -41,12 +41,13 @@ class MirrorMonitorTest {
      * Runs the monitor against the fake daemon, and returns the reported reasons for the mirror's
      * loss.
      */
-    private static List<String> monitorUntilLost(FakeDaemon daemon, AtomicInteger attempts) throws IOException {
+    private static List<String> monitorUntilLost(FakeDaemon daemon, AtomicInteger attempts)
+            throws IOException {
         return monitorUntilLost(SHORT_TIMEOUT, daemon, attempts);
     }
 
-    private static List<String> monitorUntilLost(Duration timeout, FakeDaemon daemon, AtomicInteger attempts)
-            throws IOException {
+    private static List<String> monitorUntilLost(
+            Duration timeout, FakeDaemon daemon, AtomicInteger attempts) throws IOException {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             Thread.ofPlatform()
                     .daemon()
@@ -76,9 +77,14 @@ class MirrorMonitorTest {
         return monitorUntilLost(SHORT_TIMEOUT, port, _ -> true);
     }
 
-    private static List<String> monitorUntilLost(Duration timeout, int port, LongPredicate hasQuorumContactSince) {
+    private static List<String> monitorUntilLost(
+            Duration timeout, int port, LongPredicate hasQuorumContactSince) {
         var lossReasons = new ArrayList<String>();
-        new MirrorMonitor(PairAddress.forMirror("127.0.0.1", port), timeout, hasQuorumContactSince, false)
+        new MirrorMonitor(
+                        PairAddress.forMirror("127.0.0.1", port),
+                        timeout,
+                        hasQuorumContactSince,
+                        false)
                 .run(() -> !lossReasons.isEmpty(), lossReasons::add);
         return lossReasons;
     }
@@ -112,7 +118,11 @@ class MirrorMonitorTest {
     void lossIsNotReportedWithoutQuorumContact() throws IOException {
         try (var silentServer = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             var quorumChecks = new AtomicInteger();
-            assertThat(monitorUntilLost(SHORT_TIMEOUT, silentServer.getLocalPort(), _ -> quorumChecks.incrementAndGet() > 3))
+            assertThat(
+                            monitorUntilLost(
+                                    SHORT_TIMEOUT,
+                                    silentServer.getLocalPort(),
+                                    _ -> quorumChecks.incrementAndGet() > 3))
                     .singleElement()
                     .asString()
                     .contains("700 ms");

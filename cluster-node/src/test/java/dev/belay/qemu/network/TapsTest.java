@@ -131,7 +131,9 @@ class TapsTest {
                                     List.of(TAP),
                                     List.of(
                                             new NicSpec(
-                                                    BRIDGE, "52:54:00:00:00:01", Optional.empty()))))
+                                                    BRIDGE,
+                                                    "52:54:00:00:00:01",
+                                                    Optional.empty()))))
                     .isEmpty();
             assertThat(Files.readString(sysfsFile("mtu")).strip()).isEqualTo("9000");
         }

@@ -60,7 +60,8 @@ class QmpClientTest {
     }
 
     private QmpClient connect() {
-        return Await.result(QmpClient.connect(dir.resolve("qmp"), TIMEOUT, listener, QmpRecorder.NONE));
+        return Await.result(
+                QmpClient.connect(dir.resolve("qmp"), TIMEOUT, listener, QmpRecorder.NONE));
     }
 
     /** The sessions were recorded with QEMU 11.1.3 and its storage daemon. */
@@ -252,7 +253,10 @@ class QmpClientTest {
                 var client =
                         Await.result(
                                 QmpClient.connect(
-                                        dir.resolve("qmp"), TIMEOUT, listener, QmpRecorder.toFile(file)))) {
+                                        dir.resolve("qmp"),
+                                        TIMEOUT,
+                                        listener,
+                                        QmpRecorder.toFile(file)))) {
             Await.result(client.execute("query-status", TIMEOUT));
             server.completion().get(20, TimeUnit.SECONDS);
         }

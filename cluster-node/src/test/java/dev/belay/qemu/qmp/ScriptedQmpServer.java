@@ -25,9 +25,11 @@ public final class ScriptedQmpServer implements AutoCloseable {
 
     /**
      * Starts the server.
+     *
      * @param script lines in the format of {@link QmpRecorder#toFile}, where "sent" and "received"
-     * are from the client's point of view. In addition, {@code {"raw":"…"}} sends text verbatim,
-     * and {@code {"silence":true}} keeps the connection open without sending anything.
+     *     are from the client's point of view. In addition, {@code {"raw":"…"}} sends text
+     *     verbatim, and {@code {"silence":true}} keeps the connection open without sending
+     *     anything.
      */
     public ScriptedQmpServer(Path socket, List<String> script) throws IOException {
         server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
@@ -55,7 +57,8 @@ public final class ScriptedQmpServer implements AutoCloseable {
         }
     }
 
-    private void runStep(SocketChannel client, QmpLineReader reader, JsonNode step) throws IOException {
+    private void runStep(SocketChannel client, QmpLineReader reader, JsonNode step)
+            throws IOException {
         if (step.has("received")) {
             send(client, step.get("received").toString() + "\r\n");
         } else if (step.has("raw")) {

@@ -3,10 +3,10 @@ package dev.belay.qemu.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.CloudInit;
 import dev.belay.model.spec.CloudNetwork;
 import dev.belay.model.spec.NicSpec;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -27,7 +27,8 @@ class CloudInitSeedIsoTest {
     private static ByteBuffer buildIso(CloudInit cloudInit) {
         return ByteBuffer.wrap(
                         CloudInitSeedIso.build(
-                                VmSpec.of(new VmName("web"), 64).withCloudInit(Optional.of(cloudInit))))
+                                VmSpec.of(new VmName("web"), 64)
+                                        .withCloudInit(Optional.of(cloudInit))))
                 .order(ByteOrder.LITTLE_ENDIAN);
     }
 
@@ -43,7 +44,10 @@ class CloudInitSeedIsoTest {
         while (iso.get(entryOffset) != 0) {
             contents.put(
                     readText(iso, entryOffset + 33, iso.get(entryOffset + 32)),
-                    readText(iso, iso.getInt(entryOffset + 2) * BLOCK_BYTES, iso.getInt(entryOffset + 10)));
+                    readText(
+                            iso,
+                            iso.getInt(entryOffset + 2) * BLOCK_BYTES,
+                            iso.getInt(entryOffset + 10)));
             entryOffset += iso.get(entryOffset);
         }
         return contents;
@@ -61,22 +65,27 @@ class CloudInitSeedIsoTest {
         var files = readFiles(iso);
 
         assertThat(readText(iso, VOLUME_DESCRIPTOR_OFFSET, 7)).isEqualTo("\1CD001\1");
-        assertThat(readText(iso, VOLUME_DESCRIPTOR_OFFSET + 40, 32)).isEqualTo("CIDATA" + " ".repeat(26));
-        assertThat(iso.getInt(VOLUME_DESCRIPTOR_OFFSET + 80) * BLOCK_BYTES).isEqualTo(iso.capacity());
+        assertThat(readText(iso, VOLUME_DESCRIPTOR_OFFSET + 40, 32))
+                .isEqualTo("CIDATA" + " ".repeat(26));
+        assertThat(iso.getInt(VOLUME_DESCRIPTOR_OFFSET + 80) * BLOCK_BYTES)
+                .isEqualTo(iso.capacity());
         assertThat(files).containsOnlyKeys("\0", "\1", "META-DATA.;1", "USER-DATA.;1");
         assertThat(files).containsEntry("USER-DATA.;1", SCRIPT);
         var metaData = new ObjectMapper().readTree(files.get("META-DATA.;1"));
         assertThat(metaData.path("instance-id").asText()).isEqualTo("web");
         assertThat(metaData.path("local-hostname").asText()).isEqualTo("shop");
-        assertThat(metaData.path("public-keys").path(0).asText()).isEqualTo("ssh-ed25519 AAAA \"me\"");
+        assertThat(metaData.path("public-keys").path(0).asText())
+                .isEqualTo("ssh-ed25519 AAAA \"me\"");
     }
 
     @Test
     void contentIsDeterministic() {
-        var cloudInit = new CloudInit(Optional.empty(), List.of(), Optional.empty(), Optional.empty());
+        var cloudInit =
+                new CloudInit(Optional.empty(), List.of(), Optional.empty(), Optional.empty());
 
         assertThat(buildIso(cloudInit)).isEqualTo(buildIso(cloudInit));
-        assertThat(readFiles(buildIso(cloudInit)).get("META-DATA.;1")).contains("\"local-hostname\":\"web\"");
+        assertThat(readFiles(buildIso(cloudInit)).get("META-DATA.;1"))
+                .contains("\"local-hostname\":\"web\"");
     }
 
     /**
@@ -96,7 +105,8 @@ class CloudInitSeedIsoTest {
 
     @Test
     void addsNetworkFilesOnlyWhenCloudNetworkIsSet() {
-        var cloudInit = new CloudInit(Optional.empty(), List.of(), Optional.empty(), Optional.empty());
+        var cloudInit =
+                new CloudInit(Optional.empty(), List.of(), Optional.empty(), Optional.empty());
         var spec =
                 VmSpec.of(new VmName("web"), 64)
                         .withCloudInit(Optional.of(cloudInit))
@@ -109,11 +119,16 @@ class CloudInitSeedIsoTest {
                                         Optional.of("192.0.2.7/24"),
                                         Optional.of("192.0.2.1"),
                                         List.of()));
-        var files = readFiles(ByteBuffer.wrap(CloudInitSeedIso.build(spec)).order(ByteOrder.LITTLE_ENDIAN));
+        var files =
+                readFiles(
+                        ByteBuffer.wrap(CloudInitSeedIso.build(spec))
+                                .order(ByteOrder.LITTLE_ENDIAN));
         assertThat(files.get("NETWORK-CONFIG.;1"))
                 .contains("52:54:00:00:00:07", "192.0.2.7/24", "192.0.2.1");
         assertThat(files.get("VENDOR-DATA.;1")).contains("boot]");
         assertThat(files).containsEntry("USER-DATA.;1", "#cloud-config\n{}\n");
-        assertThat(readFiles(buildIso(cloudInit))).containsEntry("USER-DATA.;1", "#cloud-config\n").hasSize(4);
+        assertThat(readFiles(buildIso(cloudInit)))
+                .containsEntry("USER-DATA.;1", "#cloud-config\n")
+                .hasSize(4);
     }
 }

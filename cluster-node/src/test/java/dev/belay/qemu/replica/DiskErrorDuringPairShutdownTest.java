@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
-import static dev.belay.qemu.replica.RunningReplicaFixture.statusQuery;
 import static dev.belay.qemu.replica.RunningReplicaFixture.qmpScript;
+import static dev.belay.qemu.replica.RunningReplicaFixture.statusQuery;
 import static dev.belay.qemu.replica.RunningReplicaFixture.statusReply;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -64,7 +64,8 @@ class DiskErrorDuringPairShutdownTest {
                                     new Incarnation(1))),
                     listener);
             replica.connections().reattach(TIMEOUT);
-            assertThat(listener.ioErrorReceived.await(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+            assertThat(listener.ioErrorReceived.await(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+                    .isTrue();
 
             replica.setPairRole(new PairRole.Alone(), null);
 

@@ -87,7 +87,8 @@ final class FakeGuestAgent implements AutoCloseable {
             }
             case "guest-fsfreeze-status" ->
                     "{\"return\": \"%s\"}".formatted(isFrozen ? "frozen" : "thawed");
-            case "guest-get-time" -> successReply(Duration.between(Instant.EPOCH, guestTime).toNanos());
+            case "guest-get-time" ->
+                    successReply(Duration.between(Instant.EPOCH, guestTime).toNanos());
             case "guest-set-time" -> {
                 if (refusesToSetTime) {
                     yield errorReply("disabled");

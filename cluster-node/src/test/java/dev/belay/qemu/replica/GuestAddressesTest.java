@@ -23,7 +23,8 @@ class GuestAddressesTest {
 
         var nics =
                 GuestAddresses.addressesByNic(
-                        List.of(new NicSpec("br0", "52:54:00:ab:34:56", Optional.empty())), agentReply);
+                        List.of(new NicSpec("br0", "52:54:00:ab:34:56", Optional.empty())),
+                        agentReply);
 
         assertThat(nics.toString())
                 .isEqualTo(

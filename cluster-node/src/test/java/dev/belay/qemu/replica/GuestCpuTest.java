@@ -20,7 +20,8 @@ class GuestCpuTest {
     @Test
     void appendsHostCpuNameToHostDependentModels() {
         assertThat(GuestCpu.describeModel("host", HOST_CPU)).isEqualTo("host (" + HOST_CPU + ")");
-        assertThat(GuestCpu.describeModel("max,-avx512f", HOST_CPU)).isEqualTo("max,-avx512f (" + HOST_CPU + ")");
+        assertThat(GuestCpu.describeModel("max,-avx512f", HOST_CPU))
+                .isEqualTo("max,-avx512f (" + HOST_CPU + ")");
         assertThat(GuestCpu.describeModel("EPYC-Genoa", HOST_CPU)).isEqualTo("EPYC-Genoa");
         assertThat(GuestCpu.describeModel("", HOST_CPU)).isEqualTo("default");
     }
@@ -35,6 +36,7 @@ class GuestCpuTest {
                                         "model name\t: " + HOST_CPU,
                                         "model name\t: another")))
                 .isEqualTo(HOST_CPU);
-        assertThat(GuestCpu.parseModelName(Stream.of("processor\t: 0"))).isEqualTo("of unknown name");
+        assertThat(GuestCpu.parseModelName(Stream.of("processor\t: 0")))
+                .isEqualTo("of unknown name");
     }
 }

@@ -92,9 +92,11 @@ class GuestFreezeSessionTest {
                     repliedAtNanos.set(System.nanoTime());
                 };
 
-        assertThat(GuestFreezeSession.begin(replica, LONG_TIMEOUT, maxFreezeDuration).read()).isEmpty();
+        assertThat(GuestFreezeSession.begin(replica, LONG_TIMEOUT, maxFreezeDuration).read())
+                .isEmpty();
 
-        assertThat(System.nanoTime() - repliedAtNanos.get()).isGreaterThanOrEqualTo(maxFreezeDuration.toNanos());
+        assertThat(System.nanoTime() - repliedAtNanos.get())
+                .isGreaterThanOrEqualTo(maxFreezeDuration.toNanos());
     }
 
     /** A failed freeze may leave some file systems frozen. */

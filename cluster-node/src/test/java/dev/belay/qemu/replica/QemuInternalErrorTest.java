@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
-import static dev.belay.qemu.replica.RunningReplicaFixture.statusQuery;
 import static dev.belay.qemu.replica.RunningReplicaFixture.qmpScript;
+import static dev.belay.qemu.replica.RunningReplicaFixture.statusQuery;
 import static dev.belay.qemu.replica.RunningReplicaFixture.statusReply;
 import static org.assertj.core.api.Assertions.assertThat;
 

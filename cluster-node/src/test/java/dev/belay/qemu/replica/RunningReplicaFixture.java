@@ -1,8 +1,5 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ProcessId;
-import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
@@ -12,7 +9,10 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.NoQemuSettings;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,9 +2,9 @@ package dev.belay.qemu.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.model.VmName;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.Optional;
@@ -38,7 +38,9 @@ class WindowsTimeTest {
     })
     void setsClockBackwardOnlyIfWindowsGuestIsFarAhead(
             GuestOs guestOs, int secondsAhead, boolean needsCorrection) {
-        assertThat(GuestClock.needsCorrection(guestOs, Instant.EPOCH.plusSeconds(secondsAhead), Instant.EPOCH))
+        assertThat(
+                        GuestClock.needsCorrection(
+                                guestOs, Instant.EPOCH.plusSeconds(secondsAhead), Instant.EPOCH))
                 .isEqualTo(needsCorrection);
     }
 }

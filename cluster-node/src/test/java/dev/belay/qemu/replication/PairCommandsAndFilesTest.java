@@ -1,30 +1,30 @@
 package dev.belay.qemu.replication;
 
-import dev.belay.qemu.lockstep.ColoSecondary;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.KernelBoot;
-import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.SpecCheck;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -131,11 +131,15 @@ class PairCommandsAndFilesTest {
     void secondaryHasSameGuestDevicesAsStandaloneVm() throws IOException {
         var settings = settings(Path.of("/run/belay"), Path.of("/var/lib/belay"));
         var manifest =
-                Manifest.starting(SECONDARY_RUN_RIGHT, spec(ROOT_DISK), List.of("bly0.0"), List.of())
+                Manifest.starting(
+                                SECONDARY_RUN_RIGHT, spec(ROOT_DISK), List.of("bly0.0"), List.of())
                         .withNbdPort(4711);
-        var files = ReplicaFiles.of(settings.runDir(), SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
+        var files =
+                ReplicaFiles.of(
+                        settings.runDir(), SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
         var args = PairCommand.secondaryArgs(settings, "pc-i440fx-11.1", manifest, files);
-        assertThat(String.join(" ", args).replace(" -", "\n-") + "\n").isEqualTo(EXPECTED_SECONDARY_COMMAND);
+        assertThat(String.join(" ", args).replace(" -", "\n-") + "\n")
+                .isEqualTo(EXPECTED_SECONDARY_COMMAND);
         var standaloneArgs =
                 QemuCommand.qemuArgs(
                         settings,
@@ -156,7 +160,9 @@ class PairCommandsAndFilesTest {
     void primaryWriteMustSucceedOnBothCopies() {
         JsonNode quorum =
                 PairCommand.quorumNode(
-                        0, SECONDARY_RUN_RIGHT.epoch(), PairCommand.replicationNodeName(0, SECONDARY_RUN_RIGHT.epoch()));
+                        0,
+                        SECONDARY_RUN_RIGHT.epoch(),
+                        PairCommand.replicationNodeName(0, SECONDARY_RUN_RIGHT.epoch()));
         assertThat(quorum.path("vote-threshold").asInt()).isEqualTo(2);
         assertThat(quorum.path("children").toString()).isEqualTo("[\"own0.e8\",\"rep0.e8\"]");
     }
@@ -183,8 +189,10 @@ class PairCommandsAndFilesTest {
 
     @Test
     void parsesPortFromChardevDescription() {
-        assertThat(ColoSecondary.parsePort("disconnected:tcp:127.0.0.1:4711,server=on")).isEqualTo(4711);
-        assertThat(ColoSecondary.parsePort("disconnected:tcp:[fd00::1]:4711,server=on")).isEqualTo(4711);
+        assertThat(ColoSecondary.parsePort("disconnected:tcp:127.0.0.1:4711,server=on"))
+                .isEqualTo(4711);
+        assertThat(ColoSecondary.parsePort("disconnected:tcp:[fd00::1]:4711,server=on"))
+                .isEqualTo(4711);
         assertThatThrownBy(() -> ColoSecondary.parsePort(""))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("NIC filter's port");
@@ -192,21 +200,24 @@ class PairCommandsAndFilesTest {
 
     @Test
     void lockstepRequiresMirroredDisksWithImageOrSize() {
-        var sharedDisk = new DiskSpec("root", DiskKind.SHARED, Optional.of("/s/root.raw"), "raw", 0);
+        var sharedDisk =
+                new DiskSpec("root", DiskKind.SHARED, Optional.of("/s/root.raw"), "raw", 0);
         assertThat(SpecCheck.validate(spec(sharedDisk)))
                 .singleElement()
                 .asString()
                 .contains("'root' is SHARED")
                 .contains("MIRRORED");
         assertThat(SpecCheck.validate(spec(ROOT_DISK))).isEmpty();
-        var diskWithoutImageOrSize = new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 0);
+        var diskWithoutImageOrSize =
+                new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 0);
         assertThat(SpecCheck.validate(spec(diskWithoutImageOrSize)))
                 .singleElement()
                 .asString()
                 .contains("an image or a size");
     }
 
-    private static void simulateFirstStart(DiskCopyFiles diskCopies, VmSpec spec) throws IOException {
+    private static void simulateFirstStart(DiskCopyFiles diskCopies, VmSpec spec)
+            throws IOException {
         diskCopies.prepareForStart(spec, SECONDARY_RUN_RIGHT.epoch(), DiskHistory.NONE);
         diskCopies.markInUse(spec.name());
     }
@@ -220,7 +231,8 @@ class PairCommandsAndFilesTest {
         var pattern = "guest data 012345678".repeat(60_000).getBytes(StandardCharsets.US_ASCII);
         var content = Arrays.copyOf(pattern, 1024 * 1024);
         Files.write(diskFile, content);
-        diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
+        diskCopies.prepareForStart(
+                spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
         assertThat(diskFile).hasBinaryContent(content);
         diskCopies.removeStaleOverlays();
         assertThat(diskFile).exists();
@@ -230,8 +242,11 @@ class PairCommandsAndFilesTest {
     void startFailsWhenUnmergedOverlayIsMissing() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
-        diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
-        assertThatThrownBy(() -> diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN))
+        diskCopies.markOverlaid(
+                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
+        assertThatThrownBy(() ->
+                        diskCopies.prepareForStart(
+                                spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("root.active.e8.qcow2")
                 .hasMessageContaining("Restore the file");
@@ -241,16 +256,22 @@ class PairCommandsAndFilesTest {
     void unmergedOverlaysAreNotDiscarded() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
-        var activeOverlay = diskCopies.paths().activeOverlay(SECONDARY_RUN_RIGHT.vm(), ROOT_DISK, SECONDARY_RUN_RIGHT.epoch());
+        var activeOverlay =
+                diskCopies
+                        .paths()
+                        .activeOverlay(
+                                SECONDARY_RUN_RIGHT.vm(), ROOT_DISK, SECONDARY_RUN_RIGHT.epoch());
         Files.createFile(activeOverlay);
-        diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
+        diskCopies.markOverlaid(
+                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
         diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch());
         diskCopies.removeStaleOverlays();
         assertThat(activeOverlay).exists();
         diskCopies.markMerged(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), ROOT_DISK);
         diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch());
         assertThat(activeOverlay).doesNotExist();
-        diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
+        diskCopies.prepareForStart(
+                spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
     }
 
     @Test
@@ -269,7 +290,9 @@ class PairCommandsAndFilesTest {
         assertThat(afterRestart.markOverlaid(vm, epoch, List.of())).containsExactly("root");
         // Only the root disk's overlays are required, because the data disk's overlays have already
         // been merged.
-        assertThatThrownBy(() -> afterRestart.prepareForStart(spec(ROOT_DISK, dataDisk), epoch, DiskHistory.HAS_RUN))
+        assertThatThrownBy(() ->
+                        afterRestart.prepareForStart(
+                                spec(ROOT_DISK, dataDisk), epoch, DiskHistory.HAS_RUN))
                 .hasMessageContaining("root.active");
     }
 
@@ -277,9 +300,12 @@ class PairCommandsAndFilesTest {
     void markSyncedKeepsOverlaidMarker() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
-        diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
+        diskCopies.markOverlaid(
+                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
         diskCopies.markSynced(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
-        assertThat(diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of()))
+        assertThat(
+                        diskCopies.markOverlaid(
+                                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of()))
                 .containsExactly("root");
     }
 
@@ -293,7 +319,8 @@ class PairCommandsAndFilesTest {
         Files.createDirectories(dir.resolve("legs/lost+found"));
         var corruptDirectory = Files.createDirectories(dir.resolve("legs/db"));
         Files.writeString(corruptDirectory.resolve("mark.json"), "{");
-        var possiblyNeededOverlay = Files.createFile(corruptDirectory.resolve("root.active.e7.qcow2"));
+        var possiblyNeededOverlay =
+                Files.createFile(corruptDirectory.resolve("root.active.e7.qcow2"));
         diskCopies.removeStaleOverlays();
         assertThat(staleOverlay).doesNotExist();
         assertThat(unknownOverlay).exists();

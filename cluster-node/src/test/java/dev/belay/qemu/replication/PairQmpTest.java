@@ -25,7 +25,8 @@ class PairQmpTest {
                     new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
 
     private static final String MIGRATION_CONNECTION = "{\"type\":\"migration\"}";
-    private static final String DISK_CONNECTION = "{\"type\":\"block-node\",\"node-name\":\"leg0R\"}";
+    private static final String DISK_CONNECTION =
+            "{\"type\":\"block-node\",\"node-name\":\"leg0R\"}";
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -43,7 +44,8 @@ class PairQmpTest {
                         "{\"sent\":{\"execute\":\"qmp_capabilities\",\"id\":1,\"arguments\":{\"enable\":[\"oob\"]}}}",
                         "{\"received\":{\"return\":{},\"id\":1}}",
                         "{\"sent\":{\"exec-oob\":\"query-yank\",\"id\":2}}",
-                        "{\"received\":{\"return\":[%s,%s],\"id\":2}}".formatted(MIGRATION_CONNECTION, DISK_CONNECTION),
+                        "{\"received\":{\"return\":[%s,%s],\"id\":2}}"
+                                .formatted(MIGRATION_CONNECTION, DISK_CONNECTION),
                         yankRequest(3, MIGRATION_CONNECTION + "," + DISK_CONNECTION),
                         "{\"received\":{\"error\":{\"class\":\"DeviceNotFound\",\"desc\":\"Instance not found\"},\"id\":3}}",
                         "{\"sent\":{\"exec-oob\":\"query-yank\",\"id\":4}}",

@@ -1,24 +1,22 @@
 package dev.belay.qemu.runtime;
 
-import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.watchdog.WatchdogStatus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.Firmware;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.KernelBoot;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.qemu.QemuInstallation;
 import dev.belay.qemu.QemuHypervisor;
+import dev.belay.qemu.QemuInstallation;
 import dev.belay.qemu.SpecCheck;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.ConfinementSettings;
@@ -27,7 +25,9 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.host.TestSettings;
 import dev.belay.qemu.network.TapNames;
+import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -170,8 +170,10 @@ class ReplicaCommandAndFilesTest {
     void uefiUsesQ35MachineOfSameVersion() {
         assertThat(QemuInstallation.machineForFirmware("pc", Firmware.BIOS)).isEqualTo("pc");
         assertThat(QemuInstallation.machineForFirmware("pc", Firmware.UEFI)).isEqualTo("q35");
-        assertThat(QemuInstallation.machineForFirmware("pc-i440fx-11.0", Firmware.UEFI)).isEqualTo("pc-q35-11.0");
-        assertThat(QemuInstallation.machineForFirmware("pc-q35-11.0", Firmware.UEFI)).isEqualTo("pc-q35-11.0");
+        assertThat(QemuInstallation.machineForFirmware("pc-i440fx-11.0", Firmware.UEFI))
+                .isEqualTo("pc-q35-11.0");
+        assertThat(QemuInstallation.machineForFirmware("pc-q35-11.0", Firmware.UEFI))
+                .isEqualTo("pc-q35-11.0");
     }
 
     /**
@@ -200,7 +202,8 @@ class ReplicaCommandAndFilesTest {
     @Test
     void usesDefaultsForFieldsMissingFromOlderManifest() throws IOException {
         var manifest =
-                Manifest.starting(RUN_RIGHT, spec(Optional.empty()), List.of(), List.of()).toRunning();
+                Manifest.starting(RUN_RIGHT, spec(Optional.empty()), List.of(), List.of())
+                        .toRunning();
         var file = dir.resolve("manifest.json");
         manifest.write(file);
         var json = StoredJson.MAPPER.readTree(file.toFile());
@@ -217,7 +220,8 @@ class ReplicaCommandAndFilesTest {
                                 spec(Optional.of(new KernelBoot("/k", "/i", "x"))),
                                 List.of("bly0.0"),
                                 List.of(Path.of("/var/lib/belay/ephemeral/o.qcow2")))
-                        .withStorage(new WatchedProcess(new ProcessId(12, 34), new ProcessId(11, 33)))
+                        .withStorage(
+                                new WatchedProcess(new ProcessId(12, 34), new ProcessId(11, 33)))
                         .withNbdPort(4711)
                         .withQemu(new WatchedProcess(new ProcessId(22, 44), new ProcessId(21, 43)))
                         .toRunning();
@@ -242,7 +246,9 @@ class ReplicaCommandAndFilesTest {
 
     @Test
     void overlayNamesIncludeEpoch() {
-        assertThat(new DiskFiles(SETTINGS).ephemeralOverlays(spec(Optional.empty()), RUN_RIGHT.epoch()))
+        assertThat(
+                        new DiskFiles(SETTINGS)
+                                .ephemeralOverlays(spec(Optional.empty()), RUN_RIGHT.epoch()))
                 .containsExactly(Path.of("/var/lib/belay/ephemeral/web-scratch.e7.qcow2"));
     }
 
@@ -263,8 +269,10 @@ class ReplicaCommandAndFilesTest {
                 pc-i440fx-11.1       Standard PC (i440FX + PIIX, 1996) (default)
                 pc-i440fx-11.0       Standard PC (i440FX + PIIX, 1996)
                 """;
-        assertThat(QemuInstallation.resolveMachineType("pc", machineList)).contains("pc-i440fx-11.1");
-        assertThat(QemuInstallation.resolveMachineType("pc-i440fx-11.0", machineList)).contains("pc-i440fx-11.0");
+        assertThat(QemuInstallation.resolveMachineType("pc", machineList))
+                .contains("pc-i440fx-11.1");
+        assertThat(QemuInstallation.resolveMachineType("pc-i440fx-11.0", machineList))
+                .contains("pc-i440fx-11.0");
         assertThat(QemuInstallation.resolveMachineType("q35", machineList)).isEmpty();
     }
 

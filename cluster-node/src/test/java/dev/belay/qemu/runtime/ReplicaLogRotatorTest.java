@@ -33,8 +33,10 @@ class ReplicaLogRotatorTest {
             }
         }
         assertThat(Files.size(serialLog)).isLessThan(2 * ReplicaLogRotator.MAX_FILE_BYTES);
-        assertThat(Files.size(ReplicaLogRotator.rotatedFile(serialLog))).isEqualTo(ReplicaLogRotator.MAX_FILE_BYTES);
-        var retainedLines = new ArrayList<>(Files.readAllLines(ReplicaLogRotator.rotatedFile(serialLog)));
+        assertThat(Files.size(ReplicaLogRotator.rotatedFile(serialLog)))
+                .isEqualTo(ReplicaLogRotator.MAX_FILE_BYTES);
+        var retainedLines =
+                new ArrayList<>(Files.readAllLines(ReplicaLogRotator.rotatedFile(serialLog)));
         retainedLines.addAll(Files.readAllLines(serialLog));
         // The first line may be incomplete.
         var completeLines = retainedLines.subList(1, retainedLines.size());

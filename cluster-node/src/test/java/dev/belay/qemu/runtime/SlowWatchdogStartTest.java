@@ -1,6 +1,5 @@
 package dev.belay.qemu.runtime;
 
-import dev.belay.qemu.watchdog.Watchdog;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,6 +8,7 @@ import dev.belay.model.VmName;
 import dev.belay.qemu.NoQemuSettings;
 import dev.belay.qemu.TestProgram;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;

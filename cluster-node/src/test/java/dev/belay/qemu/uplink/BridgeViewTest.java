@@ -27,11 +27,13 @@ class BridgeViewTest {
                     new Link(8, "stp0", 0, 0, "", true, 1500, "bridge", "", true, false),
                     new Link(9, "vlan0", 0, 0, "", true, 1500, "bridge", "", false, true));
 
-    private static Link link(int index, String name, int masterIndex, String kind, boolean hasCarrier) {
+    private static Link link(
+            int index, String name, int masterIndex, String kind, boolean hasCarrier) {
         return new Link(index, name, masterIndex, 0, "", hasCarrier, 1500, kind, "", false, false);
     }
 
-    private BridgeView view(Map<String, String> uplinks, String clusterLink, boolean isGatewayReachable) {
+    private BridgeView view(
+            Map<String, String> uplinks, String clusterLink, boolean isGatewayReachable) {
         return new BridgeView(
                 links,
                 new TapNames("test"),
@@ -77,7 +79,9 @@ class BridgeViewTest {
     void skipsWireGuardDeviceWhenFindingClusterLink() {
         links.addFirst(link(11, "belay0", 0, "wireguard", true));
 
-        assertThat(BridgeView.findClusterLink(links, List.of(11, BRIDGE_INDEX))).map(Link::name).contains("br0");
+        assertThat(BridgeView.findClusterLink(links, List.of(11, BRIDGE_INDEX)))
+                .map(Link::name)
+                .contains("br0");
         assertThat(BridgeView.findClusterLink(links, List.of())).isEmpty();
     }
 

@@ -37,7 +37,9 @@ final class EchoTraffic implements AutoCloseable {
                 network.threadFactory("lan")
                         .call(() -> {
                             var socket = new Socket();
-                            socket.connect(new InetSocketAddress(UplinkTestNetwork.GUEST_ADDRESS, PORT), 10_000);
+                            socket.connect(
+                                    new InetSocketAddress(UplinkTestNetwork.GUEST_ADDRESS, PORT),
+                                    10_000);
                             socket.setTcpNoDelay(true);
                             socket.setSoTimeout(30_000);
                             return socket;

@@ -46,7 +46,8 @@ class KernelUplinkFailoverTest {
 
     private final UplinkTestNetwork network = new UplinkTestNetwork();
     private final ActorTestKit testKit = ActorTestKit.create();
-    private final Map<ServerName, ActorRef<UplinkFailoverActor.Message>> nodes = new ConcurrentHashMap<>();
+    private final Map<ServerName, ActorRef<UplinkFailoverActor.Message>> nodes =
+            new ConcurrentHashMap<>();
     private final Map<ServerName, KernelUplinks> uplinksByServer = new HashMap<>();
 
     @BeforeEach
@@ -135,12 +136,14 @@ class KernelUplinkFailoverTest {
         await().atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     for (var server : UplinkTestNetwork.SERVERS) {
-                        assertThat(network.ipOutput(server.value(), "link show type vxlan")).isEmpty();
+                        assertThat(network.ipOutput(server.value(), "link show type vxlan"))
+                                .isEmpty();
                     }
                     assertThat(network.ipOutput("alpha", "link show type bridge"))
                             .contains("br0")
                             .doesNotContain(UplinkTestNetwork.tapNames(ALPHA).prefix());
-                    assertThat(network.ipOutput("alpha", "link show master br0")).contains(UplinkTestNetwork.guestTap());
+                    assertThat(network.ipOutput("alpha", "link show master br0"))
+                            .contains(UplinkTestNetwork.guestTap());
                 });
     }
 

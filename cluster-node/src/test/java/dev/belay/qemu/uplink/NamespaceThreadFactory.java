@@ -25,7 +25,8 @@ public record NamespaceThreadFactory(String namespace) implements ThreadFactory 
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT, ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
     private static final MethodHandle CLOSE =
-            libcFunction("close", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
+            libcFunction(
+                    "close", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
 
     private static MethodHandle libcFunction(
             String name, FunctionDescriptor descriptor, Linker.Option... options) {

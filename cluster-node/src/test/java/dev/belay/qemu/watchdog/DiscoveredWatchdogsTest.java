@@ -1,7 +1,5 @@
 package dev.belay.qemu.watchdog;
 
-import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ReplicaFiles;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,10 +9,12 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.BootClock;
 import dev.belay.os.Await;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.QemuHypervisor;
 import dev.belay.qemu.host.TestSettings;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -48,7 +48,8 @@ class DiscoveredWatchdogsTest {
         var files = new ReplicaFiles(dir, RUN_RIGHT.vm(), RUN_RIGHT.epoch());
         startingManifest().toRunning().write(files.manifest());
         try (var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
-            watchdog.bind(UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
+            watchdog.bind(
+                    UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
             var watchdogs = DiscoveredWatchdogs.of(files).orElseThrow();
 
             watchdogs.extend(new Incarnation(5), 2000);
@@ -71,7 +72,8 @@ class DiscoveredWatchdogsTest {
         long deadline = BootClock.nanos() + TimeUnit.HOURS.toNanos(1);
         try (var hypervisor = new QemuHypervisor(settings);
                 var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
-            watchdog.bind(UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
+            watchdog.bind(
+                    UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
             var replicas = hypervisor.asHypervisor().replicas();
 
             replicas.extendDeadline(RUN_RIGHT.incarnation(), deadline);

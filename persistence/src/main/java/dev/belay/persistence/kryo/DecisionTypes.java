@@ -3,14 +3,14 @@ package dev.belay.persistence.kryo;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.Component;
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
-import dev.belay.decision.DiskHistory;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessEvent;
@@ -35,9 +35,9 @@ import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlanEvent;
 import dev.belay.decision.drill.plan.DrillPlanInput;
-import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionEvent;
 import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.image.ImageEvent;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.Images;
@@ -131,7 +131,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(248, "server.ServerDoubted/1", ServerEvent.ServerSuspected.class);
         registry.persisted(249, "server.DoubtEnded/1", ServerEvent.SuspicionCleared.class);
         registry.persisted(250, "server.ComponentsChanged/1", ServerEvent.ComponentsChanged.class);
-        registry.persisted(251, "server.LacksChanged/1", ServerEvent.MissingPrerequisitesChanged.class);
+        registry.persisted(
+                251, "server.LacksChanged/1", ServerEvent.MissingPrerequisitesChanged.class);
     }
 
     private static void clusterTypes(Registry registry) {
@@ -144,7 +145,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(304, MemberList.Invitation.class, since(2));
         registry.persisted(
                 305, "cluster.ClusterFounded/1", MembershipEvent.ClusterFounded.class, since(2));
-        registry.persisted(306, "cluster.TokenMade/1", MembershipEvent.JoinTokenCreated.class, since(2));
+        registry.persisted(
+                306, "cluster.TokenMade/1", MembershipEvent.JoinTokenCreated.class, since(2));
         registry.persisted(307, "cluster.NodeAdded/1", MembershipEvent.NodeAdded.class, since(2));
         registry.persisted(
                 308, "cluster.NodeRemoved/1", MembershipEvent.NodeRemoved.class, since(2));
@@ -205,7 +207,10 @@ public final class DecisionTypes implements KryoTypes {
     private static void encryptionTypes(Registry registry) {
         registry.nested(390, EncryptionState.NodeKey.class, since(2));
         registry.persisted(
-                391, "cluster.EncryptionChosen/1", EncryptionEvent.EncryptionConfigured.class, since(2));
+                391,
+                "cluster.EncryptionChosen/1",
+                EncryptionEvent.EncryptionConfigured.class,
+                since(2));
         registry.persisted(
                 392, "cluster.NodeKeyTold/1", EncryptionEvent.NodeKeyPublished.class, since(2));
         registry.persisted(
@@ -217,9 +222,15 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(398, EncryptionInput.ClosePlaintextPorts.class, since(2));
         registry.nested(399, EncryptionInput.ForgetKey.class, since(2));
         registry.persisted(
-                389, "cluster.NodeKeyForgotten/1", EncryptionEvent.NodeKeyForgotten.class, since(2));
+                389,
+                "cluster.NodeKeyForgotten/1",
+                EncryptionEvent.NodeKeyForgotten.class,
+                since(2));
         registry.persisted(
-                388, "cluster.KeyRenewalAsked/1", EncryptionEvent.KeyRenewalRequested.class, since(2));
+                388,
+                "cluster.KeyRenewalAsked/1",
+                EncryptionEvent.KeyRenewalRequested.class,
+                since(2));
         registry.nested(387, EncryptionInput.RenewKey.class, since(2));
         registry.nested(379, EncryptionInput.Admit.class, since(2));
     }
@@ -289,7 +300,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(296, "vm.TroubleBegan/1", VmEvent.ProblemBegan.class);
         registry.persisted(297, "vm.TroubleEnded/1", VmEvent.ProblemEnded.class);
         registerWithLegacyFormat2(registry, 298, "vm.SpecChanged", 1, VmEvent.SpecChanged.class);
-        registerWithLegacyFormat2(registry, 299, "vm.DisksInherited", 1, VmEvent.DisksInherited.class);
+        registerWithLegacyFormat2(
+                registry, 299, "vm.DisksInherited", 1, VmEvent.DisksInherited.class);
     }
 
     /**
@@ -297,17 +309,20 @@ public final class DecisionTypes implements KryoTypes {
      * manifest versions: for {@link LegacyVm#FORMAT_1}, for {@link LegacyVm#FORMAT_2}, and for the
      * current format. The current format is extensible, so a new component in the VM or
      * specification needs no further version.
+     *
      * @param firstManifestVersion the manifest version for {@code FORMAT_1}
      */
     private static <T> void registerWithLegacyFormats1And2(
             Registry registry, int id, String name, int firstManifestVersion, Class<T> type) {
-        registry.upcast(name + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_1);
+        registry.upcast(
+                name + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_1);
         registerWithLegacyFormat2(registry, id, name, firstManifestVersion + 1, type);
     }
 
     private static <T> void registerWithLegacyFormat2(
             Registry registry, int id, String name, int firstManifestVersion, Class<T> type) {
-        registry.upcast(name + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_2);
+        registry.upcast(
+                name + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_2);
         registry.persisted(id, name + "/" + (firstManifestVersion + 1), type);
         registry.writtenAs(name + "/" + firstManifestVersion, type);
     }
@@ -333,10 +348,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(320, "server.state.Unknown/1", ServerState.Unknown.class);
         registry.persisted(321, "server.state.Live/5", ServerState.Live.class);
         registry.upcast("server.state.Live/4", LegacyLiveV4.class, LegacyLiveV4::toCurrent);
-        registry.upcast(
-                "server.state.Live/3",
-                LegacyLiveV3.class,
-                LegacyLiveV3::toCurrent);
+        registry.upcast("server.state.Live/3", LegacyLiveV3.class, LegacyLiveV3::toCurrent);
         registry.persisted(322, "server.state.Fencing/3", ServerState.Fencing.class);
         registry.persisted(323, "server.state.Fenced/3", ServerState.Fenced.class);
         registry.persisted(324, "server.state.Doubted/3", ServerState.Suspect.class);
@@ -345,31 +357,33 @@ public final class DecisionTypes implements KryoTypes {
                 ServerState.Suspect.class,
                 Function.identity(),
                 LegacyFormat.readOnly(
-                        ServerState.Live.class,
-                        LegacyLiveV4.class,
-                        LegacyLiveV4::toCurrent));
+                        ServerState.Live.class, LegacyLiveV4.class, LegacyLiveV4::toCurrent));
         registry.upcast(
                 "server.state.Doubted/1",
                 ServerState.Suspect.class,
                 Function.identity(),
                 LegacyFormat.readOnly(
-                        ServerState.Live.class,
-                        LegacyLiveV3.class,
-                        LegacyLiveV3::toCurrent));
+                        ServerState.Live.class, LegacyLiveV3.class, LegacyLiveV3::toCurrent));
         registerWithLegacyFormat2(registry, 340, "vm.state.Absent", 2, VmState.Absent.class);
         registry.upcast("vm.state.Absent/1", LegacyVm.Absent.class, LegacyVm.Absent::toCurrent);
         registerWithLegacyFormats1And2(registry, 341, "vm.state.Stopped", 5, VmState.Stopped.class);
         registerWithLegacyFormats1And2(registry, 342, "vm.state.Waiting", 5, VmState.Waiting.class);
         registerWithLegacyFormats1And2(registry, 343, "vm.state.Placing", 5, VmState.Placing.class);
-        registerWithLegacyFormats1And2(registry, 344, "vm.state.Starting", 5, VmState.Starting.class);
+        registerWithLegacyFormats1And2(
+                registry, 344, "vm.state.Starting", 5, VmState.Starting.class);
         registerWithLegacyFormats1And2(registry, 345, "vm.state.Running", 5, VmState.Running.class);
-        registerWithLegacyFormats1And2(registry, 346, "vm.state.Stopping", 5, VmState.Stopping.class);
-        registerWithLegacyFormats1And2(registry, 347, "vm.state.FailingOver", 5, VmState.FailingOver.class);
-        registerWithLegacyFormats1And2(registry, 348, "vm.state.BackingOff", 5, VmState.BackingOff.class);
+        registerWithLegacyFormats1And2(
+                registry, 346, "vm.state.Stopping", 5, VmState.Stopping.class);
+        registerWithLegacyFormats1And2(
+                registry, 347, "vm.state.FailingOver", 5, VmState.FailingOver.class);
+        registerWithLegacyFormats1And2(
+                registry, 348, "vm.state.BackingOff", 5, VmState.BackingOff.class);
         registerWithLegacyFormats1And2(registry, 349, "vm.state.Pairing", 5, VmState.Pairing.class);
         registerWithLegacyFormats1And2(registry, 350, "vm.state.Raising", 4, VmState.Syncing.class);
-        registerWithLegacyFormats1And2(registry, 351, "vm.state.Lockstep", 4, VmState.Lockstep.class);
-        registerWithLegacyFormats1And2(registry, 352, "vm.state.GoingSolo", 4, VmState.GoingSolo.class);
+        registerWithLegacyFormats1And2(
+                registry, 351, "vm.state.Lockstep", 4, VmState.Lockstep.class);
+        registerWithLegacyFormats1And2(
+                registry, 352, "vm.state.GoingSolo", 4, VmState.GoingSolo.class);
     }
 
     private static void inputs(Registry registry) {
@@ -383,7 +397,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(407, dev.belay.decision.server.ServerInput.EndMaintenance.class);
         registry.nested(408, dev.belay.decision.server.ServerInput.SignedOff.class);
         registry.nested(409, dev.belay.decision.server.ServerInput.ComponentsReported.class);
-        registry.nested(412, dev.belay.decision.server.ServerInput.MissingPrerequisitesReported.class);
+        registry.nested(
+                412, dev.belay.decision.server.ServerInput.MissingPrerequisitesReported.class);
         registry.nested(420, VmInput.Create.class);
         registry.nested(421, VmInput.Start.class);
         registry.nested(499, VmInput.StartFromCd.class, since(4));

@@ -27,6 +27,7 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
 
     /**
      * Creates the serializer.
+     *
      * @param defaults supplies the values of components that are absent from the data
      * @param initialCount the number of components in the first cluster version
      */
@@ -34,7 +35,8 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         type = classOf(defaults);
         layout = RecordLayout.of(type);
         this.laterCounts = laterCounts.clone();
-        int registeredCount = laterCounts.length == 0 ? initialCount : laterCounts[laterCounts.length - 1];
+        int registeredCount =
+                laterCounts.length == 0 ? initialCount : laterCounts[laterCounts.length - 1];
         if (registeredCount != layout.size()) {
             throw new IllegalArgumentException(
                     "%s is registered with %d components but has %d. Add the component count for cluster version %d to its registration"

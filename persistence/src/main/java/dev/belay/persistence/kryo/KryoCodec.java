@@ -67,6 +67,7 @@ public final class KryoCodec {
 
     /**
      * Creates a codec that does not support actor references, for tests of stored types.
+     *
      * @throws IllegalArgumentException if IDs, manifests or classes collide
      */
     public static KryoCodec of(Collection<? extends KryoTypes> types) {
@@ -112,24 +113,33 @@ public final class KryoCodec {
 
     /**
      * Serializes the object in the format of its {@link #manifest}.
+     *
      * @throws IllegalArgumentException if the class of the object or of a nested value is not
-     * registered
+     *     registered
      * @throws IllegalStateException if the object requires a newer cluster version, which means
-     * that some nodes might be unable to read it
+     *     that some nodes might be unable to read it
      */
     public byte[] toBytes(Object object) {
         int currentVersion = clusterVersion.getAsInt();
-        if (currentVersion < ClusterVersion.NEWEST && types.requiredVersion(object) > currentVersion) {
+        if (currentVersion < ClusterVersion.NEWEST
+                && types.requiredVersion(object) > currentVersion) {
             throw new IllegalStateException(
                     "%s requires cluster version %d, but the cluster is at version %d. Older nodes could not read it"
-                            .formatted(manifest(object), types.requiredVersion(object), currentVersion));
+                            .formatted(
+                                    manifest(object),
+                                    types.requiredVersion(object),
+                                    currentVersion));
         }
         return toBytes(object, manifest(object));
     }
 
     /** Serializes the object in the format of the given manifest. */
     public byte[] toBytes(Object object, String manifest) {
-        var pool = poolFor(types.findEntry(manifest).map(TypeTable.ManifestEntry::legacyFormats).orElse(List.of()));
+        var pool =
+                poolFor(
+                        types.findEntry(manifest)
+                                .map(TypeTable.ManifestEntry::legacyFormats)
+                                .orElse(List.of()));
         var kryo = pool.obtain();
         var out = outputPool.obtain();
         boolean succeeded = false;
@@ -155,8 +165,9 @@ public final class KryoCodec {
 
     /**
      * Deserializes an object, converting legacy formats to the current type.
+     *
      * @throws NotSerializableException if the manifest is unknown, or the bytes are not exactly one
-     * object of its type
+     *     object of its type
      */
     public Object fromBytes(byte[] bytes, String manifest) throws NotSerializableException {
         var entry =
@@ -189,7 +200,8 @@ public final class KryoCodec {
         }
         pool.free(kryo);
         if (object == null || in.position() != bytes.length) {
-            throw deserializationError(manifest, (bytes.length - in.position()) + " trailing bytes", null);
+            throw deserializationError(
+                    manifest, (bytes.length - in.position()) + " trailing bytes", null);
         }
         return object;
     }

@@ -37,7 +37,8 @@ final class KryoFactory {
     private final Supplier<ActorRefResolver> actorRefResolver;
     private final ClassLoader classLoader;
 
-    KryoFactory(TypeTable types, Supplier<ActorRefResolver> actorRefResolver, ClassLoader classLoader) {
+    KryoFactory(
+            TypeTable types, Supplier<ActorRefResolver> actorRefResolver, ClassLoader classLoader) {
         this.types = types;
         this.actorRefResolver = actorRefResolver;
         this.classLoader = classLoader;
@@ -69,7 +70,11 @@ final class KryoFactory {
         } else {
             var extensibleSerializer = types.extensibleSerializer(type);
             kryo.register(
-                    type, extensibleSerializer.isPresent() ? extensibleSerializer.get() : SortedRecordSerializer.INSTANCE, id);
+                    type,
+                    extensibleSerializer.isPresent()
+                            ? extensibleSerializer.get()
+                            : SortedRecordSerializer.INSTANCE,
+                    id);
         }
     }
 

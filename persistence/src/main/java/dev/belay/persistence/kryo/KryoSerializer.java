@@ -26,8 +26,9 @@ public final class KryoSerializer extends SerializerWithStringManifest {
 
     /**
      * Creates the serializer from the actor system's configuration.
+     *
      * @throws IllegalArgumentException if a class in {@code belay.kryo.types} cannot be
-     * instantiated, or if IDs, manifests or classes collide
+     *     instantiated, or if IDs, manifests or classes collide
      */
     public KryoSerializer(ExtendedActorSystem system) {
         types = TypeTable.of(loadTypeProviders(system));

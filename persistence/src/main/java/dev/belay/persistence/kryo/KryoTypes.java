@@ -39,6 +39,7 @@ public interface KryoTypes {
          * Registers a stored event or snapshot. A persisted record must never change once released.
          * A new format needs a new record with the next number in its manifest, and the old format
          * is read through {@link #upcast}.
+         *
          * @param manifest the versioned name in storage, such as {@code vm.Created/1}
          */
         void persisted(int id, String manifest, Class<?> type);
@@ -50,13 +51,18 @@ public interface KryoTypes {
 
         /**
          * Registers a message that is sent between nodes but never stored.
+         *
          * @param legacyFormats the formats that nested types had in the first cluster version. A
-         * value is written in its legacy format unless it uses a newer feature.
+         *     value is written in its legacy format unless it uses a newer feature.
          */
         void message(int id, String manifest, Class<?> type, LegacyFormat<?>... legacyFormats);
 
         default void message(
-                int id, String manifest, Class<?> type, Since since, LegacyFormat<?>... legacyFormats) {
+                int id,
+                String manifest,
+                Class<?> type,
+                Since since,
+                LegacyFormat<?>... legacyFormats) {
             message(id, manifest, type, legacyFormats);
             since(since.version(), type);
         }
@@ -75,17 +81,21 @@ public interface KryoTypes {
         /**
          * Registers a nested record that gains components in later versions. New components must be
          * added at the end, and do not change the manifests of the enclosing types.
+         *
          * @param defaults provides the values of components that are missing from older data; these
-         * values must never change
+         *     values must never change
          * @param initialCount the number of components in the first cluster version
          * @param laterCounts the number of components in the second cluster version, the third, and
-         * so on. The last number applies to all later versions, and must match the current record.
+         *     so on. The last number applies to all later versions, and must match the current
+         *     record.
          */
-        <R extends Record> void extensible(int id, R defaults, int initialCount, int... laterCounts);
+        <R extends Record> void extensible(
+                int id, R defaults, int initialCount, int... laterCounts);
 
         /**
          * Declares the types and enum constants that a cluster version introduces. They cannot be
          * stored or sent until the cluster has reached that version.
+         *
          * @param additions registered classes, or constants of registered enums
          */
         void since(int version, Object... additions);
@@ -93,14 +103,16 @@ public interface KryoTypes {
         /**
          * Makes a persisted type use an earlier release's format, so that older nodes can read it.
          * Values that use a newer feature are still written in the current format.
+         *
          * @param manifest an old manifest that is registered for {@code type} through {@link
-         * #upcast}; its legacy formats must support writing
+         *     #upcast}; its legacy formats must support writing
          */
         void writtenAs(String manifest, Class<?> type);
 
         /**
          * Converts certain messages to a different record for sending, to preserve a released
          * manifest and wire format.
+         *
          * @param wireType must be registered through {@link #nested}
          * @param toWire returns empty for messages to which this conversion does not apply
          */
@@ -113,8 +125,9 @@ public interface KryoTypes {
         /**
          * Registers an old manifest. Its data is read as {@code legacyType} and then converted to
          * the current type.
+         *
          * @param legacyFormats the formats that nested types had under that manifest. If such a
-         * type changes again, each affected manifest needs another {@link LegacyFormat}.
+         *     type changes again, each affected manifest needs another {@link LegacyFormat}.
          */
         <O, N> void upcast(
                 String manifest,

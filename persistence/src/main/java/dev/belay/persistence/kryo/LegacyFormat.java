@@ -13,6 +13,7 @@ import java.util.function.Function;
 
 /**
  * An earlier serialization format of a nested type, for use with {@link KryoTypes.Registry#upcast}.
+ *
  * @param reader reads the legacy bytes as the current type
  * @param writer writes the current type as legacy bytes
  */
@@ -28,6 +29,7 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
 
     /**
      * Returns a format that reads a legacy record and converts it. Writing is not supported.
+     *
      * @param legacyType a record that preserves the legacy layout
      */
     public static <N, O> LegacyFormat<N> readOnly(
@@ -35,7 +37,8 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
         var serializer = SortedRecordSerializer.INSTANCE;
         return new LegacyFormat<>(
                 currentType,
-                (kryo, in) -> toCurrent.apply(legacyType.cast(serializer.read(kryo, in, legacyType))),
+                (kryo, in) ->
+                        toCurrent.apply(legacyType.cast(serializer.read(kryo, in, legacyType))),
                 (_, _, _) -> {
                     throw new KryoException(
                             "Cannot write the read-only legacy type " + legacyType.getSimpleName());
@@ -45,16 +48,19 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
     /**
      * Returns the format that a record had before it became extensible. That format has no
      * component count, and sorts the components by their serialized names.
+     *
      * @param defaults provides the values of components that the legacy format lacks
      * @param componentNames the serialized names of the components in the legacy format
      */
     @SuppressWarnings("unchecked") // Safe because records are final.
-    public static <R extends Record> LegacyFormat<R> withoutComponentCount(R defaults, List<String> componentNames) {
+    public static <R extends Record> LegacyFormat<R> withoutComponentCount(
+            R defaults, List<String> componentNames) {
         var layout = RecordLayout.of(defaults.getClass());
         var positions = layout.sortedPositions(componentNames);
         return new LegacyFormat<>(
                 (Class<R>) defaults.getClass(),
-                (kryo, in) -> (R) readComponents(kryo, in, layout, positions, layout.values(defaults)),
+                (kryo, in) ->
+                        (R) readComponents(kryo, in, layout, positions, layout.values(defaults)),
                 (kryo, out, object) -> writeComponents(kryo, out, layout, positions, object));
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerState.FencingSuspension;
@@ -9,6 +8,7 @@ import dev.belay.decision.server.ServerState.Maintenance;
 import dev.belay.decision.server.ServerState.Reservation;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,6 +26,13 @@ record LegacyLiveV3(
         Optional<Maintenance> maintenance,
         Optional<QemuInfo> qemu) {
     Live toCurrent() {
-        return new Live(server, reservations, failureHistory, fencingSuspension, maintenance, qemu, List.of());
+        return new Live(
+                server,
+                reservations,
+                failureHistory,
+                fencingSuspension,
+                maintenance,
+                qemu,
+                List.of());
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.server.FailureHistory;
@@ -10,6 +9,7 @@ import dev.belay.decision.server.ServerState.Maintenance;
 import dev.belay.decision.server.ServerState.Reservation;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,6 +28,13 @@ record LegacyLiveV4(
         Optional<QemuInfo> qemu,
         List<Component> components) {
     Live toCurrent() {
-        return new Live(server, reservations, failureHistory, fencingSuspension, maintenance, qemu, components);
+        return new Live(
+                server,
+                reservations,
+                failureHistory,
+                fencingSuspension,
+                maintenance,
+                qemu,
+                components);
     }
 }

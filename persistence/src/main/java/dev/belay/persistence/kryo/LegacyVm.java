@@ -1,16 +1,16 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.model.WireName;
-import dev.belay.decision.Failover;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.Failover;
 import dev.belay.decision.vm.state.Vm;
-import dev.belay.decision.vm.state.Vm.SecondarySearch;
 import dev.belay.decision.vm.state.Vm.Problem;
+import dev.belay.decision.vm.state.Vm.SecondarySearch;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -65,14 +65,28 @@ record LegacyVm(
                                         format == 1 ? "" : "readOnly")),
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.DISK_HISTORY,
-                                wireNames("before ran", format == 1 ? "" : "heirTo fresh kept legacy")),
-                        LegacyFormat.withoutComponentCount(SerializationDefaults.ORPHANED_DISKS, wireNames("disks newest of taken", "")),
-                        LegacyFormat.withoutComponentCount(SerializationDefaults.PROBLEM, wireNames("since what", "")),
-                        LegacyFormat.withoutComponentCount(SerializationDefaults.SECONDARY_SEARCH, wireNames("failures refusals", "")),
-                        LegacyFormat.withoutComponentCount(SerializationDefaults.NIC, wireNames("bridge mac address", "")),
-                        LegacyFormat.withoutComponentCount(SerializationDefaults.BOOT, wireNames("kernel initrd commandLine", "")),
-                        LegacyFormat.withoutComponentCount(SerializationDefaults.PLACEMENT, wireNames("only prefer avoid", "")),
-                        LegacyFormat.withoutComponentCount(SerializationDefaults.SHUTDOWN, wireNames("onPowerOff seconds", "")))
+                                wireNames(
+                                        "before ran",
+                                        format == 1 ? "" : "heirTo fresh kept legacy")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.ORPHANED_DISKS,
+                                wireNames("disks newest of taken", "")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.PROBLEM, wireNames("since what", "")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.SECONDARY_SEARCH,
+                                wireNames("failures refusals", "")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.NIC, wireNames("bridge mac address", "")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.BOOT,
+                                wireNames("kernel initrd commandLine", "")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.PLACEMENT,
+                                wireNames("only prefer avoid", "")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.SHUTDOWN,
+                                wireNames("onPowerOff seconds", "")))
                 .toArray(LegacyFormat<?>[]::new);
     }
 

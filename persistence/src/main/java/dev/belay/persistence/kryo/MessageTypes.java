@@ -19,12 +19,12 @@ import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.PairHeartbeats;
-import dev.belay.server.UplinkFailoverActor;
 import dev.belay.server.DrillActor;
 import dev.belay.server.LegacyPairMessages;
-import dev.belay.server.ServerQueryHandler;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerNode;
+import dev.belay.server.ServerQueryHandler;
+import dev.belay.server.UplinkFailoverActor;
 import dev.belay.vm.VmEntity;
 
 /**
@@ -48,7 +48,8 @@ public final class MessageTypes implements KryoTypes {
         registry.message(530, "cluster.Request", ClusterEntity.Request.class);
         registry.message(531, "cluster.Offer", ClusterEntity.ProposeLeaseTerms.class);
         registry.message(532, "cluster.Agreed", ClusterEntity.LeaseTermsAgreed.class);
-        registry.message(507, "vm.Signed", VmEntity.AuditedRequest.class, since(2), LegacyVm.FORMAT_2);
+        registry.message(
+                507, "vm.Signed", VmEntity.AuditedRequest.class, since(2), LegacyVm.FORMAT_2);
         registry.message(523, "server.Signed", ServerEntity.AuditedRequest.class, since(2));
         registry.message(529, "cluster.Signed", ClusterEntity.AuditedRequest.class, since(2));
         SingletonRequests.register(registry);
@@ -88,12 +89,16 @@ public final class MessageTypes implements KryoTypes {
         registry.message(554, "node.ConsoleRead", ServerQueryHandler.ConsoleRead.class);
         registry.nested(555, ConsoleLog.class);
         registry.message(556, "node.AskOutlook", ServerQueryHandler.GetProgressEstimates.class);
-        registry.message(557, "node.OutlookTold", ServerQueryHandler.ProgressEstimatesResponse.class);
+        registry.message(
+                557, "node.OutlookTold", ServerQueryHandler.ProgressEstimatesResponse.class);
         registry.nested(558, ProgressEstimates.class);
-        registry.message(632, "node.ListTransfers", ServerQueryHandler.ListTransfers.class, since(4));
-        registry.message(633, "node.TransfersListed", ServerQueryHandler.TransfersListed.class, since(4));
+        registry.message(
+                632, "node.ListTransfers", ServerQueryHandler.ListTransfers.class, since(4));
+        registry.message(
+                633, "node.TransfersListed", ServerQueryHandler.TransfersListed.class, since(4));
         registry.nested(634, TransferProgress.class, since(4));
-        registry.message(565, "node.OpenGuest", ServerQueryHandler.OpenGuestEndpoint.class, since(2));
+        registry.message(
+                565, "node.OpenGuest", ServerQueryHandler.OpenGuestEndpoint.class, since(2));
         registry.message(566, "node.GuestOpened", ServerQueryHandler.ChannelOpened.class, since(2));
         registry.nested(567, GuestEndpoint.class);
         registry.message(568, "node.BackUp", ServerQueryHandler.StartLegacyBackup.class, since(2));
@@ -106,22 +111,27 @@ public final class MessageTypes implements KryoTypes {
         registry.nested(616, BackupContext.class, since(3));
         registry.message(618, "node.VerifyDisks", ServerQueryHandler.VerifyDisks.class, since(3));
         registry.message(620, "node.ListBackups", ServerQueryHandler.ListBackups.class, since(3));
-        registry.message(621, "node.BackupsListed", ServerQueryHandler.BackupsListed.class, since(3));
+        registry.message(
+                621, "node.BackupsListed", ServerQueryHandler.BackupsListed.class, since(3));
         registry.message(622, "node.VerifyBackup", ServerQueryHandler.VerifyBackup.class, since(3));
         registry.message(623, "node.RemoveBackup", ServerQueryHandler.RemoveBackup.class, since(3));
         registry.message(624, "node.AskLoad", ServerQueryHandler.GetLoad.class, since(3));
         registry.message(625, "node.LoadTold", ServerQueryHandler.LoadResponse.class, since(3));
         registry.message(626, "node.ListBridges", ServerQueryHandler.ListBridges.class, since(3));
-        registry.message(627, "node.BridgesListed", ServerQueryHandler.BridgesListed.class, since(3));
+        registry.message(
+                627, "node.BridgesListed", ServerQueryHandler.BridgesListed.class, since(3));
         registry.nested(628, ListedBackup.class, since(3));
         registry.nested(629, LoadSample.class, since(3));
-        registry.message(630, "node.AskStorage", ServerQueryHandler.GetStorageStatus.class, since(3));
-        registry.message(631, "node.StorageTold", ServerQueryHandler.StorageStatusResponse.class, since(3));
+        registry.message(
+                630, "node.AskStorage", ServerQueryHandler.GetStorageStatus.class, since(3));
+        registry.message(
+                631, "node.StorageTold", ServerQueryHandler.StorageStatusResponse.class, since(3));
         registry.message(601, "node.ListImages", ServerQueryHandler.ListImages.class, since(2));
         registry.message(602, "node.ImagesListed", ServerQueryHandler.ImagesListed.class, since(2));
         registry.message(603, "node.OpenImage", ServerQueryHandler.OpenImage.class, since(2));
         registry.message(604, "node.AskClock", ServerQueryHandler.GetClockLag.class, since(2));
-        registry.message(605, "node.ClockTold", ServerQueryHandler.ClockLagResponse.class, since(2));
+        registry.message(
+                605, "node.ClockTold", ServerQueryHandler.ClockLagResponse.class, since(2));
         registry.message(560, "node.ListDisks", ServerQueryHandler.ListDisks.class);
         registry.message(561, "node.DisksListed", ServerQueryHandler.DisksListed.class);
         registry.message(562, "node.RemoveDisk", ServerQueryHandler.RemoveDisk.class);
@@ -133,7 +143,8 @@ public final class MessageTypes implements KryoTypes {
      * Registers a message that may contain a VM or its specification, both of which have a legacy
      * format.
      */
-    private static void messageContainingVm(Registry registry, int id, String manifest, Class<?> type) {
+    private static void messageContainingVm(
+            Registry registry, int id, String manifest, Class<?> type) {
         registry.message(id, manifest, type, LegacyVm.FORMAT_2);
     }
 }

@@ -2,30 +2,30 @@ package dev.belay.persistence.kryo;
 
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
-import dev.belay.model.spec.AdoptedDomain;
-import dev.belay.model.spec.NicModel;
-import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.spec.CloudInit;
-import dev.belay.model.spec.CloudNetwork;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskBus;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.Firmware;
-import dev.belay.model.spec.GuestOs;
-import dev.belay.model.spec.Hardware;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.Ipv6;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.spec.OnPowerOff;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.CloudInit;
+import dev.belay.model.spec.CloudNetwork;
+import dev.belay.model.spec.DiskBus;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.Hardware;
+import dev.belay.model.spec.Ipv6;
+import dev.belay.model.spec.NicModel;
+import dev.belay.model.spec.OnPowerOff;
+import dev.belay.model.spec.ProtectionLevel;
 
 /**
  * Registers the value types of {@code dev.belay.model}, which are nested in events and messages.

@@ -4,14 +4,14 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
 import dev.belay.model.spec.KernelBoot;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.ShutdownPolicy;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.List;
@@ -30,7 +30,8 @@ final class SerializationDefaults {
     static final Placement PLACEMENT = Placement.ANYWHERE;
     static final ShutdownPolicy SHUTDOWN = ShutdownPolicy.DEFAULT;
     static final DiskHistory DISK_HISTORY = DiskHistory.NONE;
-    static final OrphanedDisks ORPHANED_DISKS = new OrphanedDisks(List.of(), Set.of(), List.of(), false);
+    static final OrphanedDisks ORPHANED_DISKS =
+            new OrphanedDisks(List.of(), Set.of(), List.of(), false);
     static final Vm.Problem PROBLEM = new Vm.Problem(Instant.EPOCH, "");
     static final Vm.SecondarySearch SECONDARY_SEARCH = Vm.SecondarySearch.NONE;
     static final Vm VM = Vm.create(SPEC, DesiredState.STOPPED, Epoch.NONE);

@@ -1,6 +1,5 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.model.WireName;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.access.AccessInput;
@@ -12,6 +11,7 @@ import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.entity.Reply;
 import dev.belay.entity.SingletonEntity.Request;
+import dev.belay.model.WireName;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -25,9 +25,13 @@ import org.apache.pekko.actor.typed.ActorRef;
 final class SingletonRequests {
     private SingletonRequests() {}
 
-    record RequestWithOptionalAudit(Object input, @WireName("by") Optional<RequestAudited> audit, ActorRef<Reply<Object>> replyTo) {}
+    record RequestWithOptionalAudit(
+            Object input,
+            @WireName("by") Optional<RequestAudited> audit,
+            ActorRef<Reply<Object>> replyTo) {}
 
-    record RequestWithRequiredAudit(Object input, @WireName("by") RequestAudited audit, ActorRef<Reply<Object>> replyTo) {}
+    record RequestWithRequiredAudit(
+            Object input, @WireName("by") RequestAudited audit, ActorRef<Reply<Object>> replyTo) {}
 
     static void register(KryoTypes.Registry registry) {
         registry.message(617, "singleton.Request", Request.class, since(3));
@@ -50,8 +54,12 @@ final class SingletonRequests {
                                         asRequestFor(inputType, message)
                                                 .map(request ->
                                                         new RequestWithOptionalAudit(
-                                                                request.input(), request.audit(), request.replyTo())),
-                                legacy -> new Request<>(legacy.input(), legacy.audit(), legacy.replyTo())));
+                                                                request.input(),
+                                                                request.audit(),
+                                                                request.replyTo())),
+                                legacy ->
+                                        new Request<>(
+                                                legacy.input(), legacy.audit(), legacy.replyTo())));
         Map.of("access.Plea", AccessInput.class, "cluster.ImageWish", ImageInput.class)
                 .forEach((manifest, inputType) ->
                         registry.sentAs(
@@ -65,7 +73,8 @@ final class SingletonRequests {
                                                                         new RequestWithRequiredAudit(
                                                                                 request.input(),
                                                                                 audit,
-                                                                                request.replyTo()))),
+                                                                                request
+                                                                                        .replyTo()))),
                                 legacy ->
                                         new Request<>(
                                                 legacy.input(),
@@ -73,8 +82,10 @@ final class SingletonRequests {
                                                 legacy.replyTo())));
     }
 
-    @SuppressWarnings("unchecked") // Safe because the request's fields are only copied to another record.
-    private static Optional<Request<Object, Object>> asRequestFor(Class<?> inputType, Object message) {
+    @SuppressWarnings(
+            "unchecked") // Safe because the request's fields are only copied to another record.
+    private static Optional<Request<Object, Object>> asRequestFor(
+            Class<?> inputType, Object message) {
         return message instanceof Request<?, ?> request && inputType.isInstance(request.input())
                 ? Optional.of((Request<Object, Object>) request)
                 : Optional.empty();

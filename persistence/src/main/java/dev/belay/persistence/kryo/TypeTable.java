@@ -57,7 +57,9 @@ final class TypeTable implements KryoTypes.Registry {
         if (legacyFormats.length == 0) {
             assignManifest(manifest, type);
         } else {
-            addEntry(manifest, new ManifestEntry(type, Function.identity(), false, List.of(legacyFormats)));
+            addEntry(
+                    manifest,
+                    new ManifestEntry(type, Function.identity(), false, List.of(legacyFormats)));
             writtenAs(manifest, type);
             assignManifest(manifest + "/2", type);
         }
@@ -73,7 +75,8 @@ final class TypeTable implements KryoTypes.Registry {
         if (existing != null) {
             throw new IllegalArgumentException(
                     "Manifest '%s' is assigned to both %s and %s"
-                            .formatted(manifest, existing.type().getName(), entry.type().getName()));
+                            .formatted(
+                                    manifest, existing.type().getName(), entry.type().getName()));
         }
     }
 
@@ -96,16 +99,20 @@ final class TypeTable implements KryoTypes.Registry {
     }
 
     @Override
-    public <R extends Record> void extensible(int id, R defaults, int initialCount, int... laterCounts) {
+    public <R extends Record> void extensible(
+            int id, R defaults, int initialCount, int... laterCounts) {
         nested(id, defaults.getClass());
-        versionRequirements.addExtensible(new ExtensibleRecordSerializer<>(defaults, initialCount, laterCounts));
+        versionRequirements.addExtensible(
+                new ExtensibleRecordSerializer<>(defaults, initialCount, laterCounts));
     }
 
     @Override
     public void since(int version, Object... additions) {
         for (var addition : additions) {
             if (!classesById.containsValue(
-                    addition instanceof Enum<?> constant ? constant.getDeclaringClass() : addition)) {
+                    addition instanceof Enum<?> constant
+                            ? constant.getDeclaringClass()
+                            : addition)) {
                 throw new IllegalArgumentException(
                         addition + " is passed to since() but is not registered");
             }
@@ -129,7 +136,10 @@ final class TypeTable implements KryoTypes.Registry {
         addEntry(
                 manifest,
                 new ManifestEntry(
-                        legacyType, object -> toCurrent.apply(legacyType.cast(object)), true, List.of(legacyFormats)));
+                        legacyType,
+                        object -> toCurrent.apply(legacyType.cast(object)),
+                        true,
+                        List.of(legacyFormats)));
         persistedManifests.add(manifest);
     }
 
@@ -156,7 +166,12 @@ final class TypeTable implements KryoTypes.Registry {
             Function<Object, Optional<W>> toWire,
             Function<W, ?> fromWire) {
         addEntry(
-                manifest, new ManifestEntry(wireType, wireValue -> fromWire.apply(wireType.cast(wireValue)), false, List.of()));
+                manifest,
+                new ManifestEntry(
+                        wireType,
+                        wireValue -> fromWire.apply(wireType.cast(wireValue)),
+                        false,
+                        List.of()));
         wireConverters.put(manifest, toWire::apply);
     }
 
@@ -173,7 +188,8 @@ final class TypeTable implements KryoTypes.Registry {
     /** Returns the manifest of the oldest format that can represent the object without loss. */
     private Optional<String> manifest(Object object) {
         var legacyManifest = legacyManifests.get(object.getClass());
-        return legacyManifest != null && versionRequirements.requiredVersion(object) == ClusterVersion.FIRST
+        return legacyManifest != null
+                        && versionRequirements.requiredVersion(object) == ClusterVersion.FIRST
                 ? Optional.of(legacyManifest)
                 : Optional.ofNullable(manifests.get(object.getClass()));
     }

@@ -30,7 +30,11 @@ final class ValueSerializers {
         int remaining = in.limit() - in.position();
         if (length < 0 || length > remaining) {
             throw new KryoException(
-                    "Expected " + length + " more bytes or items, but " + remaining + " bytes are left");
+                    "Expected "
+                            + length
+                            + " more bytes or items, but "
+                            + remaining
+                            + " bytes are left");
         }
         return length;
     }

@@ -17,7 +17,8 @@ final class VersionRequirements {
      */
     private final Map<Object, Integer> introducedIn = new HashMap<>();
 
-    private final Map<Class<?>, ExtensibleRecordSerializer<?>> extensibleSerializers = new HashMap<>();
+    private final Map<Class<?>, ExtensibleRecordSerializer<?>> extensibleSerializers =
+            new HashMap<>();
 
     void setIntroducedIn(int version, Object typeOrConstant) {
         introducedIn.put(typeOrConstant, version);
@@ -34,14 +35,21 @@ final class VersionRequirements {
     /** Returns the lowest cluster version that supports the value and everything nested in it. */
     int requiredVersion(@Nullable Object value) {
         return switch (value) {
-            case Optional<?> optional -> optional.map(this::requiredVersion).orElse(ClusterVersion.FIRST);
+            case Optional<?> optional ->
+                    optional.map(this::requiredVersion).orElse(ClusterVersion.FIRST);
             case Collection<?> items -> maxRequiredVersion(items.stream());
             case Map<?, ?> map ->
-                    Math.max(maxRequiredVersion(map.keySet().stream()), maxRequiredVersion(map.values().stream()));
+                    Math.max(
+                            maxRequiredVersion(map.keySet().stream()),
+                            maxRequiredVersion(map.values().stream()));
             case Record record -> {
                 var serializer = extensibleSerializers.get(record.getClass());
-                int typeVersion = introducedIn.getOrDefault(record.getClass(), ClusterVersion.FIRST);
-                int recordVersion = serializer == null ? typeVersion : Math.max(typeVersion, serializer.requiredVersion(record));
+                int typeVersion =
+                        introducedIn.getOrDefault(record.getClass(), ClusterVersion.FIRST);
+                int recordVersion =
+                        serializer == null
+                                ? typeVersion
+                                : Math.max(typeVersion, serializer.requiredVersion(record));
                 var values = RecordLayout.of(record.getClass()).values(record);
                 yield Math.max(recordVersion, maxRequiredVersion(Arrays.stream(values)));
             }

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.cluster.JournalFeed;
 import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.Query;
-import dev.belay.cluster.JournalFeed;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.persistence.PersistentRepr;

@@ -1,5 +1,12 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.cluster.ClusterFormation;
+import dev.belay.cluster.lease.DurationHistogram;
+import dev.belay.cluster.lease.LeaseAuthority;
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.CommandCodec;
 import dev.belay.persistence.raft.codec.HistoryEntry;
@@ -24,13 +31,6 @@ import dev.belay.persistence.raft.voter.VoterConfiguration;
 import dev.belay.persistence.raft.voter.VoterPeer;
 import dev.belay.persistence.raft.voter.VoterRequestHandler;
 import dev.belay.persistence.raft.voter.VoterResponse;
-import dev.belay.cluster.ClusterFormation;
-import dev.belay.cluster.version.ClusterVersion;
-import dev.belay.cluster.lease.DurationHistogram;
-import dev.belay.cluster.lease.LeaseAuthority;
-import dev.belay.model.Incarnation;
-import dev.belay.model.ServerName;
-import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -79,6 +79,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     /**
      * This node's view of the quorum.
+     *
      * @param sinceQuorum the time since a majority last replied
      */
     public record Health(Optional<String> leader, boolean isLeader, Duration sinceQuorum) {}
@@ -98,7 +99,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /**
      * The last status read from the quorum, used while this node has no local copy of the journal.
      */
-    private volatile JournalReply.Status lastStatus = new JournalReply.Status(0, 0, ClusterVersion.FIRST);
+    private volatile JournalReply.Status lastStatus =
+            new JournalReply.Status(0, 0, ClusterVersion.FIRST);
 
     private RaftJournal(
             JournalSettings settings,
@@ -130,8 +132,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     /**
      * Starts the client, and the Raft peer if this node is a voter. Does not wait for a quorum.
+     *
      * @param onFatal called at most once, when the peer cannot continue; the node process must then
-     * exit, and recovers on its next start
+     *     exit, and recovers on its next start
      * @throws IOException if the port is in use or the directory is unusable
      */
     public static RaftJournal start(JournalSettings settings, Consumer<String> onFatal)
@@ -141,12 +144,13 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     /**
      * Starts the journal with separate handlers for data loss and rollback.
+     *
      * @param onDataLoss called instead of {@code onFatal} if the log is unreadable, or if the
-     * directory is empty although this voter has participated before. The node cannot start again
-     * until an operator follows the instructions in the message.
+     *     directory is empty although this voter has participated before. The node cannot start
+     *     again until an operator follows the instructions in the message.
      * @param onRollback called if the directory was restored to an older state, which suggests that
-     * other data on this machine is outdated too. The call is retried if it throws. The node does
-     * not join a cluster until the rollback check is complete (see {@link #recordBoot}).
+     *     other data on this machine is outdated too. The call is retried if it throws. The node
+     *     does not join a cluster until the rollback check is complete (see {@link #recordBoot}).
      */
     public static RaftJournal start(
             JournalSettings settings,
@@ -162,7 +166,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         }
     }
 
-    private JournalStateMachine.Listener stateMachineListener(CompletableFuture<JournalClient> clientFuture) {
+    private JournalStateMachine.Listener stateMachineListener(
+            CompletableFuture<JournalClient> clientFuture) {
         return new JournalStateMachine.Listener() {
             @Override
             public void onAppend() {
@@ -177,7 +182,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             @Override
             public void onRemovedFromVoters() {
                 if (settings.hasDynamicVoters()) {
-                    return; // The code that tracks cluster membership shuts this process down gracefully.
+                    return; // The code that tracks cluster membership shuts this process down
+                    // gracefully.
                 }
                 reportFatal(
                         "This node was removed from the voters because an operator readmitted it. It will ask to rejoin on its next start");
@@ -186,7 +192,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             @Override
             public void onFatal(String reason, Throwable cause) {
                 LOG.error(reason, cause);
-                reportFatal(new JournalDiskSpace(settings.directory()).diskFullMessage(cause).orElse(reason + ": " + cause));
+                reportFatal(
+                        new JournalDiskSpace(settings.directory())
+                                .diskFullMessage(cause)
+                                .orElse(reason + ": " + cause));
             }
         };
     }
@@ -217,7 +226,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                     }
                 }
             } else {
-                client.schedule(FAILURE_REPORT_GRACE, () -> reportFatal("This node's Raft peer stopped unexpectedly"));
+                client.schedule(
+                        FAILURE_REPORT_GRACE,
+                        () -> reportFatal("This node's Raft peer stopped unexpectedly"));
             }
             return;
         }
@@ -229,8 +240,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * to join may still have an empty copy.
      */
     private Optional<VoterPeer> activeVoter() {
-        return voter.filter(
-                peer -> !settings.hasDynamicVoters() || (peer.hasJoinedGroup() && !peer.isResyncing()));
+        return voter.filter(peer ->
+                !settings.hasDynamicVoters() || (peer.hasJoinedGroup() && !peer.isResyncing()));
     }
 
     private void pollStatus() {
@@ -275,7 +286,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     @Override
-    public CompletionStage<ClusterFormation.FoundingResult> requestFounding(ServerName node, UUID runId, boolean requireAllVoters) {
+    public CompletionStage<ClusterFormation.FoundingResult> requestFounding(
+            ServerName node, UUID runId, boolean requireAllVoters) {
         return submit(new Command.FoundCluster(node.value(), runId, requireAllVoters))
                 .thenApply(reply ->
                         switch (reply) {
@@ -294,7 +306,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     @Override
     public long newestGeneration() {
-        return activeVoter().map(peer -> peer.stateMachine().generation()).orElseGet(() -> lastStatus.generation());
+        return activeVoter()
+                .map(peer -> peer.stateMachine().generation())
+                .orElseGet(() -> lastStatus.generation());
     }
 
     // Cluster version
@@ -303,7 +317,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     public int version() {
         // A joining voter's local copy is still empty, so also consider the status read from the
         // quorum.
-        return Math.max(lastStatus.version(), activeVoter().map(peer -> peer.stateMachine().version()).orElse(0));
+        return Math.max(
+                lastStatus.version(),
+                activeVoter().map(peer -> peer.stateMachine().version()).orElse(0));
     }
 
     /**
@@ -350,7 +366,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * may just be reopening.
      */
     private CompletableFuture<Boolean> hasData(RaftPeerId voterId, int attemptsLeft) {
-        return client.queryLocalCopy(voterId, QueryCodec.encode(new Query.VoterRegistration(voterId.toString())))
+        return client.queryLocalCopy(
+                        voterId, QueryCodec.encode(new Query.VoterRegistration(voterId.toString())))
                 .handle((_, failure) -> Optional.ofNullable(failure))
                 .thenCompose(failure -> {
                     if (failure.isEmpty()
@@ -369,9 +386,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /**
      * If this node is the leader, moves the Raft configuration one step toward the desired voters.
      * Call this repeatedly on every node, so that a new leader continues an interrupted change.
+     *
      * @param desiredVoters the desired voters' addresses, by Raft ID
      * @return a stage that completes when the step ends or no step is possible; no other step
-     * starts before then
+     *     starts before then
      */
     public synchronized CompletionStage<Void> changeVoters(Map<String, String> desiredVoters) {
         if (voterChange.isDone()) {
@@ -394,7 +412,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             idsToProbe.addAll(configuration.current().keySet());
             return findResponsiveVoters(idsToProbe)
                     .thenCompose(responsiveIds ->
-                            VoterChangePlanner.nextVoters(configuration, desiredVoters, responsiveIds::contains)
+                            VoterChangePlanner.nextVoters(
+                                            configuration, desiredVoters, responsiveIds::contains)
                                     .map(nextVoters -> applyVoterChange(configuration, nextVoters))
                                     .orElseGet(() -> CompletableFuture.completedFuture(null)));
         } catch (IOException e) {
@@ -409,7 +428,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     public boolean hasVoters(Set<String> ids) {
         try {
             var configuration = voter.orElseThrow().configuration();
-            return configuration.previous().isEmpty() && configuration.current().keySet().equals(ids);
+            return configuration.previous().isEmpty()
+                    && configuration.current().keySet().equals(ids);
         } catch (IOException _) {
             return false;
         }
@@ -463,7 +483,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                                         settings.attemptTimeout().toMillis(),
                                                         TimeUnit.MILLISECONDS)
                                                 .handle((_, failure) ->
-                                                        (failure == null || isNotReadyError(failure))
+                                                        (failure == null
+                                                                        || isNotReadyError(failure))
                                                                 && responsiveIds.add(id)))
                                 .toArray(CompletableFuture[]::new))
                 .thenApply(_ -> responsiveIds);
@@ -478,8 +499,12 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 .anyMatch(ServerNotReadyException.class::isInstance);
     }
 
-    private CompletableFuture<Void> applyVoterChange(VoterConfiguration configuration, Map<String, String> nextVoters) {
-        LOG.info("Voters are changing from {} to {}", configuration.allVoterIds(), nextVoters.keySet());
+    private CompletableFuture<Void> applyVoterChange(
+            VoterConfiguration configuration, Map<String, String> nextVoters) {
+        LOG.info(
+                "Voters are changing from {} to {}",
+                configuration.allVoterIds(),
+                nextVoters.keySet());
         var change = voter.orElseThrow().stateMachine().changeVoters(configuration, nextVoters);
         var addedVoters = new TreeSet<>(nextVoters.keySet());
         addedVoters.removeAll(configuration.current().keySet());
@@ -488,8 +513,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             if (reply instanceof VoterResponse.Applied) {
                 LOG.info("Voters are now {}", nextVoters.keySet());
             } else {
-                LOG.info(
-                        "Voter change is not complete yet: {}", failure != null ? failure : reply);
+                LOG.info("Voter change is not complete yet: {}", failure != null ? failure : reply);
             }
             return null;
         });
@@ -500,7 +524,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * wait for that voter forever, rejecting all other changes and leadership transfers, so this
      * process must restart.
      */
-    private void monitorVoterChange(CompletableFuture<VoterResponse> change, Set<String> addedVoters) {
+    private void monitorVoterChange(
+            CompletableFuture<VoterResponse> change, Set<String> addedVoters) {
         client.schedule(
                 NEW_VOTER_CHECK_INTERVAL,
                 () -> {
@@ -515,7 +540,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                         } else if (!change.isDone()) {
                                             reportFatal(
                                                     "%s stopped responding while being promoted to voter. This node is shutting down so that another leader can take over"
-                                                            .formatted(String.join(", ", addedVoters)));
+                                                            .formatted(
+                                                                    String.join(
+                                                                            ", ", addedVoters)));
                                         }
                                     });
                 });
@@ -530,7 +557,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Returns a voter's registration from the local copy of the journal. This node must be a voter.
      */
     VoterTable.Registration registration(String name) {
-        var reply = voter.orElseThrow().stateMachine().queryLocally(new Query.VoterRegistration(name));
+        var reply =
+                voter.orElseThrow().stateMachine().queryLocally(new Query.VoterRegistration(name));
         return expectReply(JournalReply.VoterRegistration.class, reply).registration();
     }
 
@@ -551,7 +579,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     public Health health() {
         var leader =
-                Optional.ofNullable(client.leader()).map(RaftPeerId::toString).map(VoterIds::nodeName);
+                Optional.ofNullable(client.leader())
+                        .map(RaftPeerId::toString)
+                        .map(VoterIds::nodeName);
         return new Health(leader, isLeader(), client.sinceQuorum());
     }
 
@@ -600,7 +630,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * timeout after the leader fails. On a non-voter, it stays true once any leader has been seen.
      */
     public boolean hasLeader() {
-        return activeVoter().isPresent() ? activeVoter().get().leader() != null : client.leader() != null;
+        return activeVoter().isPresent()
+                ? activeVoter().get().leader() != null
+                : client.leader() != null;
     }
 
     /**
@@ -609,7 +641,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * provide two replies per second.
      */
     public boolean hasQuorumContact() {
-        return activeVoter().isPresent() ? hasLeader() : hasQuorumContactWithin(RECENT_CONTACT_WINDOW);
+        return activeVoter().isPresent()
+                ? hasLeader()
+                : hasQuorumContactWithin(RECENT_CONTACT_WINDOW);
     }
 
     /** Returns whether the local copy of the journal appears to be keeping up with the quorum. */
@@ -651,13 +685,15 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     CompletionStage<List<StoredEvent>> events(Query.Events query) {
-        return read(query).thenApply(reply -> expectReply(JournalReply.Events.class, reply).events());
+        return read(query)
+                .thenApply(reply -> expectReply(JournalReply.Events.class, reply).events());
     }
 
     /** Returns the entity's highest sequence number, as confirmed by a majority. */
     public CompletionStage<Long> highestSequenceNr(String persistenceId) {
         return read(new Query.HighestSequenceNr(persistenceId))
-                .thenApply(reply -> expectReply(JournalReply.HighestSequenceNr.class, reply).sequenceNr());
+                .thenApply(reply ->
+                        expectReply(JournalReply.HighestSequenceNr.class, reply).sequenceNr());
     }
 
     /** Returns the offset of the newest event, as confirmed by a majority. */
@@ -669,15 +705,18 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /** Returns events in global order, from the local copy if there is one. */
     CompletionStage<List<HistoryEntry>> history(Query.History query) {
         CompletableFuture<JournalReply> reply =
-                activeVoter().map(peer ->
+                activeVoter()
+                        .map(peer ->
                                 CompletableFuture.supplyAsync(
-                                        () -> peer.stateMachine().queryLocally(query), client::execute))
+                                        () -> peer.stateMachine().queryLocally(query),
+                                        client::execute))
                         .orElseGet(() -> read(query));
         return reply.thenApply(result -> expectReply(JournalReply.History.class, result).entries());
     }
 
     long newestOffset() {
-        return activeVoter().map(peer -> peer.stateMachine().newestOffset())
+        return activeVoter()
+                .map(peer -> peer.stateMachine().newestOffset())
                 .orElseGet(() -> lastStatus.newestOffset());
     }
 

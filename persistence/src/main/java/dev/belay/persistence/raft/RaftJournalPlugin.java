@@ -1,12 +1,12 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.model.GuardedEvent;
+import dev.belay.model.JournalGuard;
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.codec.StoredEvent;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.voter.JournalException;
-import dev.belay.model.GuardedEvent;
-import dev.belay.model.JournalGuard;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -113,8 +113,10 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
             case JournalReply.Done() -> Optional.empty();
             case JournalReply.GuardRefused(var reason) ->
                     Optional.of(
-                            new JournalException.GuardRefused(append.persistenceId() + ": " + reason));
-            case JournalReply.Malformed(var reason) -> Optional.of(new JournalException.Refused(reason));
+                            new JournalException.GuardRefused(
+                                    append.persistenceId() + ": " + reason));
+            case JournalReply.Malformed(var reason) ->
+                    Optional.of(new JournalException.Refused(reason));
             case JournalReply.Conflict(var highestSequenceNr) ->
                     throw new JournalException.SequenceConflict(
                             "Concurrent write to %s: sequence number %d is already taken (the highest is %d)"
@@ -150,7 +152,8 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
                     }
                     events.forEach(event -> replay.accept(deserialize(event)));
                     long nextSequenceNr = events.getLast().sequenceNr() + 1;
-                    return replayPages(persistenceId, nextSequenceNr, to, max - events.size(), replay);
+                    return replayPages(
+                            persistenceId, nextSequenceNr, to, max - events.size(), replay);
                 });
     }
 

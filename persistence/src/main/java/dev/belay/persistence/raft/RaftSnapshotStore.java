@@ -36,10 +36,12 @@ public final class RaftSnapshotStore extends SnapshotStore {
                                 }));
     }
 
-    private SelectedSnapshot deserialize(String persistenceId, JournalReply.Snapshot storedSnapshot) {
+    private SelectedSnapshot deserialize(
+            String persistenceId, JournalReply.Snapshot storedSnapshot) {
         var snapshot = serialization.deserialize(storedSnapshot.bytes(), Snapshot.class).get();
         return SelectedSnapshot.create(
-                new SnapshotMetadata(persistenceId, storedSnapshot.sequenceNr(), storedSnapshot.timestamp()),
+                new SnapshotMetadata(
+                        persistenceId, storedSnapshot.sequenceNr(), storedSnapshot.timestamp()),
                 snapshot.data());
     }
 

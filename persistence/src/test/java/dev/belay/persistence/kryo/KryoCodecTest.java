@@ -4,17 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.cluster.version.ClusterVersion;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.KernelBoot;
-import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.spec.NicSpec;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.Placement;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.io.NotSerializableException;
 import java.time.Duration;
@@ -151,7 +151,8 @@ class KryoCodecTest {
         var runRight =
                 new RunRight(
                         spec.name(), new Epoch(3), new ServerName("alpha"), new Incarnation(4));
-        assertThat(roundTrip(new ModelValues(spec, runRight))).isEqualTo(new ModelValues(spec, runRight));
+        assertThat(roundTrip(new ModelValues(spec, runRight)))
+                .isEqualTo(new ModelValues(spec, runRight));
     }
 
     @Test
@@ -226,7 +227,8 @@ class KryoCodecTest {
                                             old -> new Address(old.street(), "?")));
                         }));
         var bytes =
-                oldCodec.toBytes(new OldLetter(new OldAddress("a"), List.of(new OldAddress("b"), 3)));
+                oldCodec.toBytes(
+                        new OldLetter(new OldAddress("a"), List.of(new OldAddress("b"), 3)));
 
         assertThat(newCodec.fromBytes(bytes, "test.Letter/1"))
                 .isEqualTo(new Letter(new Address("a", "?"), List.of(new Address("b", "?"), 3)));
@@ -256,10 +258,16 @@ class KryoCodecTest {
 
     @Test
     void extensibleRecordUsesDefaultsForMissingComponents() throws Exception {
-        var bytes = OLD_NODE_CODEC.toBytes(new TownList(List.of(new Town("Ulm", 9), new Town("Bonn", 7))));
+        var bytes =
+                OLD_NODE_CODEC.toBytes(
+                        new TownList(List.of(new Town("Ulm", 9), new Town("Bonn", 7))));
 
         assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.TownList/1"))
-                .isEqualTo(new TownList(List.of(extendedTownWithDefaults("Ulm", 9), extendedTownWithDefaults("Bonn", 7))));
+                .isEqualTo(
+                        new TownList(
+                                List.of(
+                                        extendedTownWithDefaults("Ulm", 9),
+                                        extendedTownWithDefaults("Bonn", 7))));
     }
 
     private static ExtendedTown extendedTownWithDefaults(String name, int people) {
@@ -268,7 +276,8 @@ class KryoCodecTest {
 
     @Test
     void olderNodeReadsRecordWhoseNewComponentsAreDefault() throws Exception {
-        var bytes = NEW_NODE_CODEC.toBytes(new TownList(List.of(extendedTownWithDefaults("Ulm", 9))));
+        var bytes =
+                NEW_NODE_CODEC.toBytes(new TownList(List.of(extendedTownWithDefaults("Ulm", 9))));
 
         assertThat(OLD_NODE_CODEC.fromBytes(bytes, "test.TownList/1"))
                 .isEqualTo(new TownList(List.of(new Town("Ulm", 9))));
@@ -279,7 +288,8 @@ class KryoCodecTest {
         var townWithMayor = new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street"));
         var bytes = NEW_NODE_CODEC.toBytes(new TownList(List.of(townWithMayor)));
 
-        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.TownList/1")).isEqualTo(new TownList(List.of(townWithMayor)));
+        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.TownList/1"))
+                .isEqualTo(new TownList(List.of(townWithMayor)));
         assertThatThrownBy(() -> OLD_NODE_CODEC.fromBytes(bytes, "test.TownList/1"))
                 .isInstanceOf(NotSerializableException.class)
                 .hasMessageContaining("Expected 2 to 2 fields of Town, but got 3")
@@ -288,19 +298,27 @@ class KryoCodecTest {
 
     @Test
     void addedComponentRequiresVersionThatIntroducedIt() {
-        var codec = townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 3, 4);
+        var codec =
+                townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 3, 4);
         var mayor = Optional.of("Ada");
 
-        assertThat(codec.requiredVersion(new TownList(List.of(extendedTownWithDefaults("Ulm", 9))))).isEqualTo(1);
-        assertThat(codec.requiredVersion(new ExtendedTown("Ulm", 9, mayor, List.of("Main Street")))).isEqualTo(2);
-        assertThat(codec.requiredVersion(new TownList(List.of(new ExtendedTown("Ulm", 9, mayor, List.of())))))
+        assertThat(codec.requiredVersion(new TownList(List.of(extendedTownWithDefaults("Ulm", 9)))))
+                .isEqualTo(1);
+        assertThat(codec.requiredVersion(new ExtendedTown("Ulm", 9, mayor, List.of("Main Street"))))
+                .isEqualTo(2);
+        assertThat(
+                        codec.requiredVersion(
+                                new TownList(
+                                        List.of(new ExtendedTown("Ulm", 9, mayor, List.of())))))
                 .isEqualTo(3);
     }
 
     @Test
     void rejectsRegistrationWithOutdatedComponentCount() {
         assertThatThrownBy(() ->
-                        townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 3))
+                        townCodec(
+                                new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")),
+                                3))
                 .hasMessageContainingAll("ExtendedTown", "3 components", "has 4")
                 .hasMessageContaining("cluster version " + ClusterVersion.NEWEST);
     }
@@ -318,7 +336,8 @@ class KryoCodecTest {
 
         assertThat(codec.requiredVersion(new ObjectHolder(List.of(1, Color.RED)))).isEqualTo(1);
         assertThat(codec.requiredVersion(new ObjectHolder(List.of(1, Color.GREEN)))).isEqualTo(2);
-        assertThat(codec.requiredVersion(new ObjectHolder(Map.of("a", Optional.of(new Circle(1)))))).isEqualTo(2);
+        assertThat(codec.requiredVersion(new ObjectHolder(Map.of("a", Optional.of(new Circle(1))))))
+                .isEqualTo(2);
     }
 
     record OldTownHolder(Town town) {}
@@ -343,10 +362,14 @@ class KryoCodecTest {
                                     "test.TownHolder/1",
                                     NewTownHolder.class,
                                     Function.identity(),
-                                    LegacyFormat.withoutComponentCount(defaults, List.of("name", "people")));
+                                    LegacyFormat.withoutComponentCount(
+                                            defaults, List.of("name", "people")));
                         }));
 
-        assertThat(newCodec.fromBytes(oldCodec.toBytes(new OldTownHolder(new Town("Ulm", 9))), "test.TownHolder/1"))
+        assertThat(
+                        newCodec.fromBytes(
+                                oldCodec.toBytes(new OldTownHolder(new Town("Ulm", 9))),
+                                "test.TownHolder/1"))
                 .isEqualTo(new NewTownHolder(extendedTownWithDefaults("Ulm", 9)));
     }
 
@@ -368,7 +391,8 @@ class KryoCodecTest {
                                     "test.TownHolder/1",
                                     NewTownHolder.class,
                                     Function.identity(),
-                                    LegacyFormat.withoutComponentCount(defaults, List.of("name", "people")));
+                                    LegacyFormat.withoutComponentCount(
+                                            defaults, List.of("name", "people")));
                             registry.writtenAs("test.TownHolder/1", NewTownHolder.class);
                         }));
 
@@ -377,9 +401,12 @@ class KryoCodecTest {
         assertThat(oldCodec.fromBytes(newCodec.toBytes(withDefaults), "test.TownHolder/1"))
                 .isEqualTo(new OldTownHolder(new Town("Ulm", 9)));
 
-        var withNewComponent = new NewTownHolder(new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street")));
+        var withNewComponent =
+                new NewTownHolder(
+                        new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street")));
         assertThat(newCodec.manifest(withNewComponent)).isEqualTo("test.TownHolder/2");
-        assertThat(newCodec.fromBytes(newCodec.toBytes(withNewComponent), "test.TownHolder/2")).isEqualTo(withNewComponent);
+        assertThat(newCodec.fromBytes(newCodec.toBytes(withNewComponent), "test.TownHolder/2"))
+                .isEqualTo(withNewComponent);
     }
 
     @Test
@@ -440,9 +467,11 @@ class KryoCodecTest {
                                     registry.nested(201, Circle.class);
                                 })))
                 .hasMessageContaining("registered twice");
-        assertThatThrownBy(() -> KryoCodec.of(List.of(registry -> registry.nested(99, Circle.class))))
+        assertThatThrownBy(
+                        () -> KryoCodec.of(List.of(registry -> registry.nested(99, Circle.class))))
                 .hasMessageContaining("start at 100");
-        assertThatThrownBy(() -> KryoCodec.of(List.of(registry -> registry.nested(200, Shape.class))))
+        assertThatThrownBy(
+                        () -> KryoCodec.of(List.of(registry -> registry.nested(200, Shape.class))))
                 .hasMessageContaining("a record or an enum");
     }
 
@@ -456,7 +485,8 @@ class KryoCodecTest {
                     return true;
                 };
         try (var threads = Executors.newFixedThreadPool(4)) {
-            for (var result : threads.invokeAll(List.of(roundTrips, roundTrips, roundTrips, roundTrips))) {
+            for (var result :
+                    threads.invokeAll(List.of(roundTrips, roundTrips, roundTrips, roundTrips))) {
                 assertThat(result.get()).isTrue();
             }
         }

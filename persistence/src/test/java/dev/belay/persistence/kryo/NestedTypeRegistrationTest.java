@@ -43,8 +43,10 @@ class NestedTypeRegistrationTest {
     private static Stream<Class<?>> recordsAndEnumsIn(Type type) {
         return switch (type) {
             case ParameterizedType parameterized ->
-                    Arrays.stream(parameterized.getActualTypeArguments()).flatMap(NestedTypeRegistrationTest::recordsAndEnumsIn);
-            case Class<?> plainClass when plainClass.isRecord() || plainClass.isEnum() -> Stream.of(plainClass);
+                    Arrays.stream(parameterized.getActualTypeArguments())
+                            .flatMap(NestedTypeRegistrationTest::recordsAndEnumsIn);
+            case Class<?> plainClass when plainClass.isRecord() || plainClass.isEnum() ->
+                    Stream.of(plainClass);
             default -> Stream.empty();
         };
     }

@@ -92,10 +92,13 @@ class ReleaseCompatibilityTest {
             SerializerWithStringManifest serializer,
             Map<Class<?>, ExtensibleRecord> extensibleRecords)
             implements AutoCloseable {
-        static Node of(ClassLoader classLoader, ClassNames names) throws ReflectiveOperationException {
+        static Node of(ClassLoader classLoader, ClassNames names)
+                throws ReflectiveOperationException {
             var config =
                     ConfigFactory.load()
-                            .withValue("belay.kryo.types", ConfigValueFactory.fromIterable(names.registrars()));
+                            .withValue(
+                                    "belay.kryo.types",
+                                    ConfigValueFactory.fromIterable(names.registrars()));
             var system =
                     ActorSystem.create(
                             "belay",
@@ -103,11 +106,16 @@ class ReleaseCompatibilityTest {
                                     BootstrapSetup.create(config).withClassloader(classLoader),
                                     new VersionSetup(() -> ClusterVersion.OLDEST)));
             var serializer =
-                    classLoader.loadClass(names.serializer())
+                    classLoader
+                            .loadClass(names.serializer())
                             .getConstructor(ExtendedActorSystem.class)
                             .newInstance(system);
             return new Node(
-                    classLoader, names, system, (SerializerWithStringManifest) serializer, new HashMap<>());
+                    classLoader,
+                    names,
+                    system,
+                    (SerializerWithStringManifest) serializer,
+                    new HashMap<>());
         }
 
         /**
@@ -152,7 +160,9 @@ class ReleaseCompatibilityTest {
                 case Class<?> type -> registered.put(id, type);
                 case Record defaults -> {
                     registered.put(id, defaults.getClass());
-                    extensibleRecords.put(defaults.getClass(), new ExtensibleRecord(defaults, (int) arguments[2]));
+                    extensibleRecords.put(
+                            defaults.getClass(),
+                            new ExtensibleRecord(defaults, (int) arguments[2]));
                 }
                 default -> {}
             }
@@ -207,7 +217,8 @@ class ReleaseCompatibilityTest {
     @Test
     void lastReleaseReadsValuesFromCurrentBuild() throws Exception {
         assertThat(roundTripFailures(currentNode, releasedNode))
-                .as("declare new types and components in a KryoTypes with since(…) or extensible(…)")
+                .as(
+                        "declare new types and components in a KryoTypes with since(…) or extensible(…)")
                 .isEmpty();
     }
 
@@ -234,14 +245,17 @@ class ReleaseCompatibilityTest {
                 var value =
                         i % 2 == 0
                                 ? generator.generate(registration.getValue())
-                                : generator.generate(registration.getValue(), from::withoutAddedComponents);
+                                : generator.generate(
+                                        registration.getValue(), from::withoutAddedComponents);
                 if (from != currentNode || requiredVersion(value) <= ClusterVersion.OLDEST) {
                     sentCount++;
-                    roundTripError(from, to, value).ifPresent(error -> failures.putIfAbsent(manifest, error));
+                    roundTripError(from, to, value)
+                            .ifPresent(error -> failures.putIfAbsent(manifest, error));
                 }
             }
             if (sentCount == 0 && !isNewSinceLastRelease(registration.getValue())) {
-                failures.put(manifest, "no sample is writable in a format that the other node supports");
+                failures.put(
+                        manifest, "no sample is writable in a format that the other node supports");
             }
         }
         return failures;
@@ -255,7 +269,8 @@ class ReleaseCompatibilityTest {
      * Returns whether the last release lacks the type. Types are matched by class ID or manifest,
      * because a class may have been renamed or moved.
      */
-    private static boolean isNewSinceLastRelease(Class<?> type) throws ReflectiveOperationException {
+    private static boolean isNewSinceLastRelease(Class<?> type)
+            throws ReflectiveOperationException {
         var releasedTypes = releasedNode.registeredTypes();
         return currentNode.registeredTypes().entrySet().stream()
                 .filter(entry -> entry.getValue().equals(type))
@@ -306,7 +321,8 @@ class ReleaseCompatibilityTest {
             var returned =
                     from.serializer()
                             .fromBinary(
-                                    to.serializer().toBinary(received), to.serializer().manifest(received));
+                                    to.serializer().toBinary(received),
+                                    to.serializer().manifest(received));
             return returned.equals(value)
                     ? Optional.empty()
                     : Optional.of(value + " came back as " + returned);

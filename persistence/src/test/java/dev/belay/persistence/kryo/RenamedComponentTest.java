@@ -66,7 +66,9 @@ class RenamedComponentTest {
 
     @Test
     void duplicateWireNamesAreRejected() {
-        assertThatThrownBy(() -> codec(DuplicateWireNames.class).toBytes(new DuplicateWireNames("alpha", "bravo")))
+        assertThatThrownBy(() ->
+                        codec(DuplicateWireNames.class)
+                                .toBytes(new DuplicateWireNames("alpha", "bravo")))
                 .hasMessageContaining("duplicate wire names");
     }
 }

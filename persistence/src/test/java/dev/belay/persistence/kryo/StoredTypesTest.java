@@ -3,14 +3,14 @@ package dev.belay.persistence.kryo;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
-import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
-import dev.belay.decision.DiskHistory;
 import dev.belay.decision.FencingProof;
-import dev.belay.decision.QemuInfo;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Permissions;
@@ -30,8 +30,8 @@ import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlanEvent;
-import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionEvent;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.image.ImageEvent;
 import dev.belay.decision.image.Images;
 import dev.belay.decision.membership.MemberList;
@@ -45,21 +45,21 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.spec.KernelBoot;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.StoredBackup;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.KernelBoot;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.OnPowerOff;
 import dev.belay.model.spec.Placement;
-import dev.belay.model.RunRight;
-import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.ShutdownPolicy;
-import dev.belay.model.StoredBackup;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.persistence.kryo.testing.GoldenFiles;
 import java.io.IOException;
@@ -139,7 +139,8 @@ class StoredTypesTest {
 
     private static final List<Evidence> EVIDENCE =
             List.of(new Evidence(TIMESTAMP, "witness", "no heartbeats from alpha"));
-    private static final FencingProof FENCING_PROOF = new FencingProof(FencingProof.Kind.LEASE, "its lease was waited out", TIMESTAMP);
+    private static final FencingProof FENCING_PROOF =
+            new FencingProof(FencingProof.Kind.LEASE, "its lease was waited out", TIMESTAMP);
     private static final Failover FAILOVER =
             new Failover(
                     2,
@@ -149,7 +150,8 @@ class StoredTypesTest {
                     TIMESTAMP,
                     Optional.of(TIMESTAMP.plusMillis(4100)),
                     List.of(new Failover.Step(TIMESTAMP, "bravo", "QEMU started", 120)));
-    private static final List<PlacementRefusal> PLACEMENT_REFUSALS = List.of(new PlacementRefusal(BRAVO, "it is full", true));
+    private static final List<PlacementRefusal> PLACEMENT_REFUSALS =
+            List.of(new PlacementRefusal(BRAVO, "it is full", true));
     private static final RunRight SECONDARY_RUN_RIGHT =
             new RunRight(WEB, new Epoch(8), BRAVO, new Incarnation(5));
     private static final Vm FORMAT_1_VM =
@@ -159,7 +161,9 @@ class StoredTypesTest {
                     new Vm.FailureHistory(1, 2, Optional.of(FAILOVER), List.of(FAILOVER)),
                     new Vm.DiskState(Set.of(BRAVO, ALPHA), new DiskHistory(new Epoch(3), false)),
                     new Vm.PeerState(
-                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS), Optional.of(SECONDARY_RUN_RIGHT), List.of(PRIMARY_RUN_RIGHT)),
+                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS),
+                            Optional.of(SECONDARY_RUN_RIGHT),
+                            List.of(PRIMARY_RUN_RIGHT)),
                     Optional.empty());
 
     private static final OrphanedDisks ORPHANED_DISKS =
@@ -184,17 +188,22 @@ class StoredTypesTest {
                                     List.of("data"),
                                     List.of(ORPHANED_DISKS),
                                     Optional.of(
-                                            new DiskHistory.Inheritance(new VmName("shop"), ORPHANED_DISKS.epochs())))),
+                                            new DiskHistory.Inheritance(
+                                                    new VmName("shop"), ORPHANED_DISKS.epochs())))),
                     new Vm.PeerState(
-                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS), Optional.of(SECONDARY_RUN_RIGHT), List.of(PRIMARY_RUN_RIGHT)),
+                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS),
+                            Optional.of(SECONDARY_RUN_RIGHT),
+                            List.of(PRIMARY_RUN_RIGHT)),
                     Optional.of(new Vm.Problem(TIMESTAMP, "its guest resets itself")));
 
     /** A VM with a distinct value in every component. */
     private static final Vm FULLY_POPULATED_VM =
             FORMAT_2_VM.withIntent(
-                    FORMAT_2_VM.intent()
+                    FORMAT_2_VM
+                            .intent()
                             .withSpec(
-                                    FORMAT_2_SPEC.withBoot(FORMAT_1_SPEC.boot())
+                                    FORMAT_2_SPEC
+                                            .withBoot(FORMAT_1_SPEC.boot())
                                             .withNics(FORMAT_1_SPEC.nics())
                                             .withPlacement(
                                                     new Placement(
@@ -206,7 +215,8 @@ class StoredTypesTest {
     private static final LeaseTerms LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofMillis(500), Duration.ofMillis(250));
     private static final ServerState.Server SERVER =
-            new ServerState.Server(ALPHA, new Incarnation(3), "4f1c", 65536, Optional.of(LEASE_TERMS));
+            new ServerState.Server(
+                    ALPHA, new Incarnation(3), "4f1c", 65536, Optional.of(LEASE_TERMS));
 
     private static final QemuInfo QEMU =
             new QemuInfo(
@@ -231,7 +241,8 @@ class StoredTypesTest {
     private static final Map<VmName, String> MISSING_PREREQUISITES =
             Map.of(WEB, "This server has no bridge 'br7'.");
 
-    private static final FailureHistory FAILURE_HISTORY = new FailureHistory(4, List.of(2L, 3L, 4L), true);
+    private static final FailureHistory FAILURE_HISTORY =
+            new FailureHistory(4, List.of(2L, 3L, 4L), true);
     private static final DisarmPeriod DISARM_PERIOD =
             new DisarmPeriod(TIMESTAMP, Duration.ofMinutes(30), "ada", "new switch");
 
@@ -288,7 +299,9 @@ class StoredTypesTest {
                         .flatMap(entry ->
                                 Arrays.stream(entry.getValue().getEnumConstants())
                                         .map(constant ->
-                                                entry.getKey() + " " + ((Enum<?>) constant).name()));
+                                                entry.getKey()
+                                                        + " "
+                                                        + ((Enum<?>) constant).name()));
         assertThat(constants)
                 .as("add new enum constants to constants.txt, but never remove any")
                 .containsExactlyInAnyOrderElementsOf(
@@ -297,19 +310,26 @@ class StoredTypesTest {
 
     private static Map<String, Object> serverEventSamples() {
         return Map.ofEntries(
-                Map.entry("server.ServerAdmitted/2", new ServerEvent.ServerAdmitted(TIMESTAMP, SERVER)),
-                Map.entry("server.TermsTold/1", new ServerEvent.LeaseTermsReported(TIMESTAMP, LEASE_TERMS)),
+                Map.entry(
+                        "server.ServerAdmitted/2",
+                        new ServerEvent.ServerAdmitted(TIMESTAMP, SERVER)),
+                Map.entry(
+                        "server.TermsTold/1",
+                        new ServerEvent.LeaseTermsReported(TIMESTAMP, LEASE_TERMS)),
                 Map.entry("server.MemoryChanged/1", new ServerEvent.MemoryChanged(TIMESTAMP, 4096)),
                 Map.entry(
                         "server.MemoryReserved/1",
                         new ServerEvent.MemoryReserved(TIMESTAMP, WEB, new Epoch(7), 2048)),
-                Map.entry("server.MemoryReleased/1", new ServerEvent.MemoryReleased(TIMESTAMP, WEB)),
+                Map.entry(
+                        "server.MemoryReleased/1", new ServerEvent.MemoryReleased(TIMESTAMP, WEB)),
                 Map.entry(
                         "server.ServerFenced/1",
-                        new ServerEvent.ServerFenced(TIMESTAMP, ALPHA, new Incarnation(3), EVIDENCE)),
+                        new ServerEvent.ServerFenced(
+                                TIMESTAMP, ALPHA, new Incarnation(3), EVIDENCE)),
                 Map.entry(
                         "server.ServerDoubted/1",
-                        new ServerEvent.ServerSuspected(TIMESTAMP, ALPHA, new Incarnation(3), 9, EVIDENCE)),
+                        new ServerEvent.ServerSuspected(
+                                TIMESTAMP, ALPHA, new Incarnation(3), 9, EVIDENCE)),
                 Map.entry(
                         "server.DoubtEnded/1",
                         new ServerEvent.SuspicionCleared(
@@ -319,43 +339,63 @@ class StoredTypesTest {
                         new ServerEvent.FenceAgentFailed(TIMESTAMP, "timed out")),
                 Map.entry(
                         "server.FencingProved/1",
-                        new ServerEvent.FencingProved(TIMESTAMP, new Incarnation(3), FENCING_PROOF)),
+                        new ServerEvent.FencingProved(
+                                TIMESTAMP, new Incarnation(3), FENCING_PROOF)),
                 Map.entry("server.QemuTold/1", new ServerEvent.QemuReported(TIMESTAMP, QEMU)),
                 Map.entry(
                         "server.ComponentsChanged/1",
                         new ServerEvent.ComponentsChanged(TIMESTAMP, COMPONENTS)),
-                Map.entry("server.LacksChanged/1", new ServerEvent.MissingPrerequisitesChanged(TIMESTAMP, MISSING_PREREQUISITES)),
-                Map.entry("server.MaintenanceBegan/1", new ServerEvent.MaintenanceBegan(TIMESTAMP, true)),
+                Map.entry(
+                        "server.LacksChanged/1",
+                        new ServerEvent.MissingPrerequisitesChanged(
+                                TIMESTAMP, MISSING_PREREQUISITES)),
+                Map.entry(
+                        "server.MaintenanceBegan/1",
+                        new ServerEvent.MaintenanceBegan(TIMESTAMP, true)),
                 Map.entry(
                         "server.ProofVoided/1",
-                        new ServerEvent.FencingProofVoided(TIMESTAMP, new Incarnation(3), "it spoke")),
+                        new ServerEvent.FencingProofVoided(
+                                TIMESTAMP, new Incarnation(3), "it spoke")),
                 Map.entry("server.MaintenanceEnded/1", new ServerEvent.MaintenanceEnded(TIMESTAMP)),
                 Map.entry("server.LossCounted/1", new ServerEvent.FailureCounted(TIMESTAMP, 4)),
                 Map.entry("server.LossForgotten/1", new ServerEvent.FailureForgotten(TIMESTAMP, 4)),
-                Map.entry("server.QuarantineBegan/1", new ServerEvent.QuarantineBegan(TIMESTAMP, 3)),
+                Map.entry(
+                        "server.QuarantineBegan/1", new ServerEvent.QuarantineBegan(TIMESTAMP, 3)),
                 Map.entry(
                         "server.QuarantineEnded/1",
                         new ServerEvent.QuarantineEnded(TIMESTAMP, "an operator said so")),
-                Map.entry("server.FreezeBegan/1", new ServerEvent.FencingSuspended(TIMESTAMP, 2, 3)),
-                Map.entry("server.FreezeEnded/1", new ServerEvent.FencingSuspensionEnded(TIMESTAMP)));
+                Map.entry(
+                        "server.FreezeBegan/1", new ServerEvent.FencingSuspended(TIMESTAMP, 2, 3)),
+                Map.entry(
+                        "server.FreezeEnded/1", new ServerEvent.FencingSuspensionEnded(TIMESTAMP)));
     }
 
     private static Map<String, Object> serverStateSamples() {
         return Map.of(
                 "server.state.Doubted/1",
-                new ServerState.Suspect(liveState(Optional.empty(), List.of(), Map.of()), 9, EVIDENCE),
+                new ServerState.Suspect(
+                        liveState(Optional.empty(), List.of(), Map.of()), 9, EVIDENCE),
                 "server.state.Doubted/2",
-                new ServerState.Suspect(liveState(Optional.empty(), COMPONENTS, Map.of()), 9, EVIDENCE),
+                new ServerState.Suspect(
+                        liveState(Optional.empty(), COMPONENTS, Map.of()), 9, EVIDENCE),
                 "server.state.Doubted/3",
-                new ServerState.Suspect(liveState(Optional.empty(), COMPONENTS, MISSING_PREREQUISITES), 9, EVIDENCE),
+                new ServerState.Suspect(
+                        liveState(Optional.empty(), COMPONENTS, MISSING_PREREQUISITES),
+                        9,
+                        EVIDENCE),
                 "server.state.Unknown/1",
                 new ServerState.Unknown(),
                 "server.state.Live/3",
-                liveState(Optional.of(new ServerState.FencingSuspension(2, 3)), List.of(), Map.of()),
+                liveState(
+                        Optional.of(new ServerState.FencingSuspension(2, 3)), List.of(), Map.of()),
                 "server.state.Live/4",
-                liveState(Optional.of(new ServerState.FencingSuspension(2, 3)), COMPONENTS, Map.of()),
+                liveState(
+                        Optional.of(new ServerState.FencingSuspension(2, 3)), COMPONENTS, Map.of()),
                 "server.state.Live/5",
-                liveState(Optional.of(new ServerState.FencingSuspension(2, 3)), COMPONENTS, MISSING_PREREQUISITES),
+                liveState(
+                        Optional.of(new ServerState.FencingSuspension(2, 3)),
+                        COMPONENTS,
+                        MISSING_PREREQUISITES),
                 "server.state.Fencing/3",
                 new ServerState.Fencing(
                         SERVER,
@@ -389,7 +429,8 @@ class StoredTypesTest {
                 "cluster.ClusterFounded/1",
                 new MembershipEvent.ClusterFounded(TIMESTAMP, member),
                 "cluster.TokenMade/1",
-                new MembershipEvent.JoinTokenCreated(TIMESTAMP, "ab12", TIMESTAMP.plusSeconds(3600)),
+                new MembershipEvent.JoinTokenCreated(
+                        TIMESTAMP, "ab12", TIMESTAMP.plusSeconds(3600)),
                 "cluster.NodeAdded/1",
                 new MembershipEvent.NodeAdded(
                         TIMESTAMP, ALPHA, "ab12", Optional.of(ALPHA), List.of(member), 2),
@@ -465,13 +506,19 @@ class StoredTypesTest {
         var schedule = new BackupPlan.DailySchedule("/backup", 7, 3, 30, "Europe/Berlin");
         var successfulAttempt =
                 new BackupPlan.BackupAttempt(
-                        TIMESTAMP, TIMESTAMP.plusSeconds(60), Optional.of("/backup/web-20261101-120000"), "");
-        var failedAttempt = new BackupPlan.BackupAttempt(TIMESTAMP, TIMESTAMP.plusSeconds(1), Optional.empty(), "No room");
+                        TIMESTAMP,
+                        TIMESTAMP.plusSeconds(60),
+                        Optional.of("/backup/web-20261101-120000"),
+                        "");
+        var failedAttempt =
+                new BackupPlan.BackupAttempt(
+                        TIMESTAMP, TIMESTAMP.plusSeconds(1), Optional.empty(), "No room");
         var snapshot = new SnapshotRecord("1", "id", "pre", TIMESTAMP, ALPHA, "", "");
         var lock = new BackupLocks.BackupLocked(TIMESTAMP, "1", "/backup/web-1", true);
         var samples = new HashMap<String, Object>();
         samples.put(
-                "cluster.SnapshotStarted/1", new BackupPlanEvent.SnapshotStarted(TIMESTAMP, vm, snapshot));
+                "cluster.SnapshotStarted/1",
+                new BackupPlanEvent.SnapshotStarted(TIMESTAMP, vm, snapshot));
         samples.put(
                 "cluster.SnapshotSaved/1",
                 new BackupPlanEvent.SnapshotSaved(
@@ -530,7 +577,10 @@ class StoredTypesTest {
                         TIMESTAMP,
                         List.of(
                                 new DrillPlan.LastDrill(
-                                        ALPHA, TIMESTAMP, DrillPlan.Verdict.REFUSED, "web stays down"))));
+                                        ALPHA,
+                                        TIMESTAMP,
+                                        DrillPlan.Verdict.REFUSED,
+                                        "web stays down"))));
     }
 
     private static Map<String, Object> encryptionSamples() {
@@ -573,53 +623,91 @@ class StoredTypesTest {
 
     private static Map<String, Object> vmEventSamples() {
         return Map.ofEntries(
-                Map.entry("vm.VmCreated/2", new VmEvent.VmCreated(TIMESTAMP, FORMAT_1_SPEC, DesiredState.RUNNING)),
-                Map.entry("vm.VmCreated/3", new VmEvent.VmCreated(TIMESTAMP, FORMAT_2_SPEC, DesiredState.RUNNING)),
                 Map.entry(
-                        "vm.VmCreated/4", new VmEvent.VmCreated(TIMESTAMP, FULLY_POPULATED_VM.spec(), DesiredState.RUNNING)),
+                        "vm.VmCreated/2",
+                        new VmEvent.VmCreated(TIMESTAMP, FORMAT_1_SPEC, DesiredState.RUNNING)),
                 Map.entry(
-                        "vm.DesireChanged/1", new VmEvent.DesiredStateChanged(TIMESTAMP, DesiredState.STOPPED, true)),
-                Map.entry("vm.RevertRequested/1", new VmEvent.RevertRequested(TIMESTAMP, FORMAT_1_SPEC, true)),
+                        "vm.VmCreated/3",
+                        new VmEvent.VmCreated(TIMESTAMP, FORMAT_2_SPEC, DesiredState.RUNNING)),
+                Map.entry(
+                        "vm.VmCreated/4",
+                        new VmEvent.VmCreated(
+                                TIMESTAMP, FULLY_POPULATED_VM.spec(), DesiredState.RUNNING)),
+                Map.entry(
+                        "vm.DesireChanged/1",
+                        new VmEvent.DesiredStateChanged(TIMESTAMP, DesiredState.STOPPED, true)),
+                Map.entry(
+                        "vm.RevertRequested/1",
+                        new VmEvent.RevertRequested(TIMESTAMP, FORMAT_1_SPEC, true)),
                 Map.entry("vm.VmReverted/1", new VmEvent.VmReverted(TIMESTAMP)),
                 Map.entry("vm.DiskGrowthBegan/1", new VmEvent.DiskGrowthBegan(TIMESTAMP)),
                 Map.entry(
                         "vm.DiskJobBegan/1",
-                        new VmEvent.DiskJobBegan(TIMESTAMP, new DiskJob(DiskJob.Kind.BACKUP, PRIMARY_RUN_RIGHT, TIMESTAMP))),
+                        new VmEvent.DiskJobBegan(
+                                TIMESTAMP,
+                                new DiskJob(DiskJob.Kind.BACKUP, PRIMARY_RUN_RIGHT, TIMESTAMP))),
                 Map.entry(
                         "vm.DiskJobEnded/1",
                         new VmEvent.DiskJobEnded(
-                                TIMESTAMP, new DiskJob(DiskJob.Kind.SNAPSHOT, PRIMARY_RUN_RIGHT, TIMESTAMP))),
+                                TIMESTAMP,
+                                new DiskJob(DiskJob.Kind.SNAPSHOT, PRIMARY_RUN_RIGHT, TIMESTAMP))),
                 Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(TIMESTAMP)),
-                Map.entry("vm.MoveAsked/1", new VmEvent.MigrationRequested(TIMESTAMP, Optional.of(ALPHA))),
-                Map.entry("vm.PlacementTried/1", new VmEvent.PlacementTried(TIMESTAMP, ALPHA, PLACEMENT_REFUSALS)),
-                Map.entry("vm.NoServerFound/1", new VmEvent.NoServerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
-                Map.entry("vm.RightGranted/1", new VmEvent.RunRightGranted(TIMESTAMP, PRIMARY_RUN_RIGHT)),
-                Map.entry("vm.VmStarted/1", new VmEvent.VmStarted(TIMESTAMP, PRIMARY_RUN_RIGHT, "pid 4711")),
+                Map.entry(
+                        "vm.MoveAsked/1",
+                        new VmEvent.MigrationRequested(TIMESTAMP, Optional.of(ALPHA))),
+                Map.entry(
+                        "vm.PlacementTried/1",
+                        new VmEvent.PlacementTried(TIMESTAMP, ALPHA, PLACEMENT_REFUSALS)),
+                Map.entry(
+                        "vm.NoServerFound/1",
+                        new VmEvent.NoServerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
+                Map.entry(
+                        "vm.RightGranted/1",
+                        new VmEvent.RunRightGranted(TIMESTAMP, PRIMARY_RUN_RIGHT)),
+                Map.entry(
+                        "vm.VmStarted/1",
+                        new VmEvent.VmStarted(TIMESTAMP, PRIMARY_RUN_RIGHT, "pid 4711")),
                 Map.entry(
                         "vm.StopBegan/1",
-                        new VmEvent.StopBegan(TIMESTAMP, PRIMARY_RUN_RIGHT, true, false, "as desired")),
+                        new VmEvent.StopBegan(
+                                TIMESTAMP, PRIMARY_RUN_RIGHT, true, false, "as desired")),
                 Map.entry(
-                        "vm.ReplicaEnded/1", new VmEvent.ReplicaEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "signal 9", true)),
-                Map.entry("vm.StartFailed/1", new VmEvent.StartFailed(TIMESTAMP, PRIMARY_RUN_RIGHT, "no image", true)),
-                Map.entry("vm.GuestSwitchedOff/1", new VmEvent.GuestPoweredOff(TIMESTAMP, PRIMARY_RUN_RIGHT)),
+                        "vm.ReplicaEnded/1",
+                        new VmEvent.ReplicaEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "signal 9", true)),
+                Map.entry(
+                        "vm.StartFailed/1",
+                        new VmEvent.StartFailed(TIMESTAMP, PRIMARY_RUN_RIGHT, "no image", true)),
+                Map.entry(
+                        "vm.GuestSwitchedOff/1",
+                        new VmEvent.GuestPoweredOff(TIMESTAMP, PRIMARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.TroubleBegan/1",
-                        new VmEvent.ProblemBegan(TIMESTAMP, PRIMARY_RUN_RIGHT, "its disk 'data' has no room")),
-                Map.entry("vm.TroubleEnded/1", new VmEvent.ProblemEnded(TIMESTAMP, PRIMARY_RUN_RIGHT)),
+                        new VmEvent.ProblemBegan(
+                                TIMESTAMP, PRIMARY_RUN_RIGHT, "its disk 'data' has no room")),
+                Map.entry(
+                        "vm.TroubleEnded/1",
+                        new VmEvent.ProblemEnded(TIMESTAMP, PRIMARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.BackOffBegan/1",
-                        new VmEvent.BackOffBegan(TIMESTAMP, PRIMARY_RUN_RIGHT, Duration.ofSeconds(2))),
+                        new VmEvent.BackOffBegan(
+                                TIMESTAMP, PRIMARY_RUN_RIGHT, Duration.ofSeconds(2))),
                 Map.entry("vm.VmSettled/1", new VmEvent.VmStabilized(TIMESTAMP, new Epoch(7))),
                 Map.entry(
                         "vm.FailoverBegan/1",
-                        new VmEvent.FailoverBegan(TIMESTAMP, 2, "alpha is lost", PRIMARY_RUN_RIGHT, true)),
+                        new VmEvent.FailoverBegan(
+                                TIMESTAMP, 2, "alpha is lost", PRIMARY_RUN_RIGHT, true)),
                 Map.entry(
-                        "vm.FailoverAdvanced/1", new VmEvent.FailoverAdvanced(TIMESTAMP, FAILOVER.steps())),
-                Map.entry("vm.LossProved/1", new VmEvent.LossProved(TIMESTAMP, PRIMARY_RUN_RIGHT, FENCING_PROOF)),
+                        "vm.FailoverAdvanced/1",
+                        new VmEvent.FailoverAdvanced(TIMESTAMP, FAILOVER.steps())),
+                Map.entry(
+                        "vm.LossProved/1",
+                        new VmEvent.LossProved(TIMESTAMP, PRIMARY_RUN_RIGHT, FENCING_PROOF)),
                 Map.entry("vm.FailoverEnded/1", new VmEvent.FailoverEnded(TIMESTAMP, FAILOVER)),
                 Map.entry("vm.VmStopped/1", new VmEvent.VmStopped(TIMESTAMP)),
                 Map.entry("vm.SpecChanged/1", new VmEvent.SpecChanged(TIMESTAMP, FORMAT_2_SPEC)),
-                Map.entry("vm.SpecChanged/2", new VmEvent.SpecChanged(TIMESTAMP, FULLY_POPULATED_VM.spec())),
+                Map.entry(
+                        "vm.SpecChanged/2",
+                        new VmEvent.SpecChanged(TIMESTAMP, FULLY_POPULATED_VM.spec())),
                 Map.entry(
                         "vm.DisksInherited/1",
                         new VmEvent.DisksInherited(TIMESTAMP, ORPHANED_DISKS, Optional.of(WEB))),
@@ -631,36 +719,73 @@ class StoredTypesTest {
 
     private static Map<String, Object> replicationEventSamples() {
         return Map.ofEntries(
-                Map.entry("vm.LevelChanged/1", new VmEvent.LevelChanged(TIMESTAMP, ProtectionLevel.SYSTEM)),
+                Map.entry(
+                        "vm.LevelChanged/1",
+                        new VmEvent.LevelChanged(TIMESTAMP, ProtectionLevel.SYSTEM)),
                 Map.entry(
                         "vm.PairingTried/2",
                         new VmEvent.PairingTried(
-                                TIMESTAMP, BRAVO, PLACEMENT_REFUSALS, Optional.of(SyncStage.MIRROR))),
-                Map.entry("vm.NoPartnerFound/1", new VmEvent.NoPeerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
-                Map.entry("vm.PairGranted/1", new VmEvent.PairGranted(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                                TIMESTAMP,
+                                BRAVO,
+                                PLACEMENT_REFUSALS,
+                                Optional.of(SyncStage.MIRROR))),
+                Map.entry(
+                        "vm.NoPartnerFound/1",
+                        new VmEvent.NoPeerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
+                Map.entry(
+                        "vm.PairGranted/1",
+                        new VmEvent.PairGranted(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.RaiseProgressed/1",
-                        new VmEvent.SyncProgressed(TIMESTAMP, SECONDARY_RUN_RIGHT, SyncStage.DISKS, 30)),
+                        new VmEvent.SyncProgressed(
+                                TIMESTAMP, SECONDARY_RUN_RIGHT, SyncStage.DISKS, 30)),
                 Map.entry(
-                        "vm.LockstepReached/1", new VmEvent.LockstepReached(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                        "vm.LockstepReached/1",
+                        new VmEvent.LockstepReached(
+                                TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.PairEnded/1",
-                        new VmEvent.PairAborted(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "its QEMU ended", true)),
+                        new VmEvent.PairAborted(
+                                TIMESTAMP,
+                                PRIMARY_RUN_RIGHT,
+                                SECONDARY_RUN_RIGHT,
+                                "its QEMU ended",
+                                true)),
                 Map.entry(
                         "vm.SoloGranted/1",
-                        new VmEvent.SoloGranted(TIMESTAMP, SECONDARY_RUN_RIGHT, PRIMARY_RUN_RIGHT, "alpha is lost")),
-                Map.entry("vm.SoloReached/1", new VmEvent.SoloReached(TIMESTAMP, SECONDARY_RUN_RIGHT)),
+                        new VmEvent.SoloGranted(
+                                TIMESTAMP,
+                                SECONDARY_RUN_RIGHT,
+                                PRIMARY_RUN_RIGHT,
+                                "alpha is lost")),
+                Map.entry(
+                        "vm.SoloReached/1",
+                        new VmEvent.SoloReached(TIMESTAMP, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.PairLost/1",
-                        new VmEvent.PairLost(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "both are lost")),
-                Map.entry("vm.MirrorReached/1", new VmEvent.MirrorReached(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                        new VmEvent.PairLost(
+                                TIMESTAMP,
+                                PRIMARY_RUN_RIGHT,
+                                SECONDARY_RUN_RIGHT,
+                                "both are lost")),
+                Map.entry(
+                        "vm.MirrorReached/1",
+                        new VmEvent.MirrorReached(
+                                TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.MirrorEnded/1",
-                        new VmEvent.MirrorEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "signal 9")),
+                        new VmEvent.MirrorEnded(
+                                TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "signal 9")),
                 Map.entry(
                         "vm.OwnDiskLeft/1",
-                        new VmEvent.LocalDisksOutdated(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "disk root failed: EIO")),
-                Map.entry("vm.LoserEnded/1", new VmEvent.LoserEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "killed")));
+                        new VmEvent.LocalDisksOutdated(
+                                TIMESTAMP,
+                                PRIMARY_RUN_RIGHT,
+                                SECONDARY_RUN_RIGHT,
+                                "disk root failed: EIO")),
+                Map.entry(
+                        "vm.LoserEnded/1",
+                        new VmEvent.LoserEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "killed")));
     }
 
     private static Map<String, Object> vmStateSamples() {
@@ -677,32 +802,49 @@ class StoredTypesTest {
 
     /**
      * Returns a sample of each VM state, keyed by manifest.
+     *
      * @param pairStateVersion the manifest version of {@code Syncing}, {@code Lockstep} and {@code
-     * GoingSolo}. These states were added later, so their version is one lower than that of the
-     * other states.
+     *     GoingSolo}. These states were added later, so their version is one lower than that of the
+     *     other states.
      */
     private static Map<String, Object> statesOf(Vm vm, int pairStateVersion) {
         int version = pairStateVersion + 1;
         return Map.ofEntries(
                 Map.entry("vm.state.Stopped/" + version, new VmState.Stopped(vm)),
-                Map.entry("vm.state.Waiting/" + version, new VmState.Waiting(vm, PLACEMENT_REFUSALS)),
-                Map.entry("vm.state.Placing/" + version, new VmState.Placing(vm, BRAVO, PLACEMENT_REFUSALS)),
-                Map.entry("vm.state.Starting/" + version, new VmState.Starting(vm, PRIMARY_RUN_RIGHT)),
-                Map.entry("vm.state.Running/" + version, new VmState.Running(vm, PRIMARY_RUN_RIGHT)),
+                Map.entry(
+                        "vm.state.Waiting/" + version, new VmState.Waiting(vm, PLACEMENT_REFUSALS)),
+                Map.entry(
+                        "vm.state.Placing/" + version,
+                        new VmState.Placing(vm, BRAVO, PLACEMENT_REFUSALS)),
+                Map.entry(
+                        "vm.state.Starting/" + version,
+                        new VmState.Starting(vm, PRIMARY_RUN_RIGHT)),
+                Map.entry(
+                        "vm.state.Running/" + version, new VmState.Running(vm, PRIMARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.state.Stopping/" + version,
                         new VmState.Stopping(vm, PRIMARY_RUN_RIGHT, true, false)),
-                Map.entry("vm.state.FailingOver/" + version, new VmState.FailingOver(vm, PRIMARY_RUN_RIGHT)),
+                Map.entry(
+                        "vm.state.FailingOver/" + version,
+                        new VmState.FailingOver(vm, PRIMARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.state.BackingOff/" + version,
                         new VmState.BackingOff(vm, PRIMARY_RUN_RIGHT, Duration.ofSeconds(2))),
                 Map.entry(
                         "vm.state.Pairing/" + version,
-                        new VmState.Pairing(vm, PRIMARY_RUN_RIGHT, BRAVO, PLACEMENT_REFUSALS, SyncStage.MIRROR)),
+                        new VmState.Pairing(
+                                vm,
+                                PRIMARY_RUN_RIGHT,
+                                BRAVO,
+                                PLACEMENT_REFUSALS,
+                                SyncStage.MIRROR)),
                 Map.entry(
                         "vm.state.Raising/" + pairStateVersion,
-                        new VmState.Syncing(vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, SyncStage.MEMORY, 40)),
-                Map.entry("vm.state.Lockstep/" + pairStateVersion, new VmState.Lockstep(vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                        new VmState.Syncing(
+                                vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, SyncStage.MEMORY, 40)),
+                Map.entry(
+                        "vm.state.Lockstep/" + pairStateVersion,
+                        new VmState.Lockstep(vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.state.GoingSolo/" + pairStateVersion,
                         new VmState.GoingSolo(vm, SECONDARY_RUN_RIGHT, PRIMARY_RUN_RIGHT)));

@@ -1,13 +1,13 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.codec.HistoryEntry;
-import dev.belay.persistence.raft.codec.Query;
-import dev.belay.persistence.raft.store.JournalReply;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.codec.HistoryEntry;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.JournalReply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +26,8 @@ class CatchUpTest {
     @TempDir Path directory;
 
     private TestVoters start() {
-        return TestVoters.start(directory, 3, settings -> settings.withSnapshotThreshold(SNAPSHOT_THRESHOLD));
+        return TestVoters.start(
+                directory, 3, settings -> settings.withSnapshotThreshold(SNAPSHOT_THRESHOLD));
     }
 
     private static void write(RaftJournal journal, long from, long to) {
@@ -85,7 +86,10 @@ class CatchUpTest {
             }
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> {
-                        write(voters.journal("a"), highestSequenceNr(voters) + 1, highestSequenceNr(voters) + 1);
+                        write(
+                                voters.journal("a"),
+                                highestSequenceNr(voters) + 1,
+                                highestSequenceNr(voters) + 1);
                         return firstLogIndex("a") > 0 && firstLogIndex("b") > 0;
                     });
             long eventCount = highestSequenceNr(voters);
@@ -93,7 +97,9 @@ class CatchUpTest {
             var restartedVoter = voters.start("c");
 
             assertHistory(restartedVoter, eventCount);
-            assertThat(firstLogIndex("c")).as("first log index after installing a snapshot").isPositive();
+            assertThat(firstLogIndex("c"))
+                    .as("first log index after installing a snapshot")
+                    .isPositive();
             // Voter c is fully functional again, and forms a majority with b.
             voters.stop("a");
             write(restartedVoter, eventCount + 1, eventCount + 5);
@@ -134,7 +140,8 @@ class CatchUpTest {
     @Test
     void nonVoterReadsAndWritesThroughVoters() throws IOException {
         try (var voters = start();
-                var nonVoter = RaftJournal.start(voters.settings("outside"), voters.fatalErrors::add)) {
+                var nonVoter =
+                        RaftJournal.start(voters.settings("outside"), voters.fatalErrors::add)) {
             voters.awaitLeader();
             write(nonVoter, 1, 3);
             assertHistory(nonVoter, 3);

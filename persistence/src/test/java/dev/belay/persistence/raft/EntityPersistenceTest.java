@@ -7,8 +7,8 @@ import dev.belay.cluster.JournalFeed;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.SampleTypes.GuardedSample;
-import dev.belay.persistence.raft.SampleTypes.TextEvent;
 import dev.belay.persistence.raft.SampleTypes.Sample;
+import dev.belay.persistence.raft.SampleTypes.TextEvent;
 import dev.belay.persistence.raft.SampleTypes.UnregisteredEvent;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -181,7 +181,8 @@ class EntityPersistenceTest {
                 .until(() -> {
                     var storedEntries = entries(feed);
                     return highestSequenceNr == 0
-                            || (!storedEntries.isEmpty() && storedEntries.getLast().sequenceNr() == highestSequenceNr);
+                            || (!storedEntries.isEmpty()
+                                    && storedEntries.getLast().sequenceNr() == highestSequenceNr);
                 });
         return entries(feed).stream().map(entry -> ((TextEvent) entry.event()).text()).toList();
     }

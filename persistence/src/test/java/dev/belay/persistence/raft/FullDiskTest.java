@@ -1,15 +1,15 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.codec.Query;
-import dev.belay.persistence.raft.codec.StoredEvent;
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.JournalException;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,12 +91,14 @@ class FullDiskTest {
             for (var name : List.of("b", "c")) {
                 awaitDiskFullExit(name, () -> tryToWrite(voters.journal("a"), acknowledged));
             }
-            assertThatThrownBy(() -> get(voters.journal("a").append(event("vm|b", 1, LARGE_PAYLOAD))))
+            assertThatThrownBy(
+                            () -> get(voters.journal("a").append(event("vm|b", 1, LARGE_PAYLOAD))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class)
                     .hasMessageContaining("No quorum");
             for (var name : List.of("b", "c")) {
                 startProcess(voters, name);
-                await().atMost(TIMEOUT).until(() -> lastOutput(name, "obstacle").contains("is full"));
+                await().atMost(TIMEOUT)
+                        .until(() -> lastOutput(name, "obstacle").contains("is full"));
             }
             assertThatThrownBy(() -> get(voters.journal("a").highestSequenceNr("vm|a")))
                     .isInstanceOf(JournalException.Unavailable.class);
@@ -127,7 +129,8 @@ class FullDiskTest {
     /** Appends one event and returns its sequence number. */
     private static long write(RaftJournal journal) {
         long sequenceNr = get(journal.highestSequenceNr("vm|a")) + 1;
-        assertThat(get(journal.append(event("vm|a", sequenceNr, LARGE_PAYLOAD)))).isEqualTo(new JournalReply.Done());
+        assertThat(get(journal.append(event("vm|a", sequenceNr, LARGE_PAYLOAD))))
+                .isEqualTo(new JournalReply.Done());
         return sequenceNr;
     }
 
@@ -162,8 +165,8 @@ class FullDiskTest {
                 });
         // The final output is read asynchronously.
         await().atMost(TIMEOUT)
-                .untilAsserted(
-                        () -> assertThat(lastOutput(name, "fatal")).contains("cluster log", "is full"));
+                .untilAsserted(() ->
+                        assertThat(lastOutput(name, "fatal")).contains("cluster log", "is full"));
         assertThat(process.exitValue()).isEqualTo(3);
     }
 

@@ -1,7 +1,5 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.JournalSettings;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
@@ -9,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -24,12 +24,16 @@ class LeadershipTransferTest {
 
     @Test
     void transferNeitherLosesNorDuplicatesWrites() {
-        try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
+        try (var voters =
+                TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
             var leader = voters.awaitLeader();
             var follower = voters.anyJournalExcept(leader);
-            assertThat(follower.leaderCandidates()).as("candidates reported by a follower").isEmpty();
+            assertThat(follower.leaderCandidates())
+                    .as("candidates reported by a follower")
+                    .isEmpty();
             get(follower.append(event("vm|a", 1, "1")));
-            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal(leader).leaderCandidates().size() == 2);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> voters.journal(leader).leaderCandidates().size() == 2);
             var successor =
                     voters.names().stream()
                             .filter(name -> !name.equals(leader))
@@ -52,11 +56,14 @@ class LeadershipTransferTest {
                             Thread::startVirtualThread);
             voters.forceLeader(successor);
             long offsetAfterTransfer = follower.newestOffset();
-            await().atMost(TestVoters.TIMEOUT).until(() -> follower.newestOffset() > offsetAfterTransfer + 5);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> follower.newestOffset() > offsetAfterTransfer + 5);
             stopWriting.set(true);
             int last = Math.toIntExact(writer.join());
 
-            assertThat(readEventTexts(voters.journal(leader), "vm|a")).hasSize(last).doesNotHaveDuplicates();
+            assertThat(readEventTexts(voters.journal(leader), "vm|a"))
+                    .hasSize(last)
+                    .doesNotHaveDuplicates();
             assertThat(voters.awaitLeader()).isEqualTo(successor);
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -64,7 +71,8 @@ class LeadershipTransferTest {
 
     @Test
     void transferToStoppedVoterFails() {
-        try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
+        try (var voters =
+                TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
             var leader = voters.awaitLeader();
             var stoppedVoter =
                     voters.names().stream()
@@ -84,7 +92,8 @@ class LeadershipTransferTest {
     /** After some failed transfers, Ratis rejects writes until the next election. */
     @Test
     void leaderStepsDownWhenFailedTransferBlocksWrites() {
-        try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
+        try (var voters =
+                TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
             var leader = voters.awaitLeader();
             get(voters.journal(leader).append(event("vm|a", 1, "one")));
             var stoppedVoter =
@@ -98,7 +107,8 @@ class LeadershipTransferTest {
                             .findFirst()
                             .orElseThrow();
             voters.stop(stoppedVoter);
-            var stuckTransfer = voters.journal(leader).transferLeadership(stoppedVoter, Duration.ofMinutes(5));
+            var stuckTransfer =
+                    voters.journal(leader).transferLeadership(stoppedVoter, Duration.ofMinutes(5));
 
             assertThatThrownBy(() -> get(voters.journal(leader).transferLeadership(runningVoter)));
             assertThat(get(voters.journal(leader).append(event("vm|a", 2, "two"))))

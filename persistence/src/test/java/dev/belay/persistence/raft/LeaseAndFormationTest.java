@@ -1,9 +1,5 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.codec.Command;
-import dev.belay.persistence.raft.codec.StoredEvent;
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.JournalException;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -13,6 +9,10 @@ import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -55,7 +55,10 @@ class LeaseAndFormationTest {
      * that started after the fencing and were wrongly granted.
      */
     private static Callable<Integer> renewRepeatedly(
-            RaftJournal journal, Incarnation incarnation, AtomicBoolean fenced, AtomicInteger grantCount) {
+            RaftJournal journal,
+            Incarnation incarnation,
+            AtomicBoolean fenced,
+            AtomicInteger grantCount) {
         return () -> {
             int lateGrants = 0;
             int renewalsAfterFence = 0;
@@ -90,12 +93,17 @@ class LeaseAndFormationTest {
                 var tasks = new ArrayList<Future<Integer>>();
                 for (int i = 0; i < 6; i++) {
                     var journal = voters.journal(voters.names().get(i % 3));
-                    tasks.add(executor.submit(renewRepeatedly(journal, incarnation, fenced, grantCount)));
+                    tasks.add(
+                            executor.submit(
+                                    renewRepeatedly(journal, incarnation, fenced, grantCount)));
                 }
                 org.awaitility.Awaitility.await()
                         .atMost(TestVoters.TIMEOUT)
                         .until(() -> grantCount.get() > 10);
-                append(voters.journal("c"), 2L * round, new JournalGuard.Fences(ALPHA, incarnation));
+                append(
+                        voters.journal("c"),
+                        2L * round,
+                        new JournalGuard.Fences(ALPHA, incarnation));
                 fenced.set(true);
                 for (var lateGrants : tasks) {
                     assertThat(lateGrants.get()).isZero();
@@ -142,7 +150,8 @@ class LeaseAndFormationTest {
                     Stream.of(0, 1, 2)
                             .map(i ->
                                     voters.journal(voters.names().get(i))
-                                            .requestFounding(server(voters, i), runIds.get(i), false))
+                                            .requestFounding(
+                                                    server(voters, i), runIds.get(i), false))
                             .toList()
                             .stream()
                             .map(TestVoters::get)

@@ -1,9 +1,5 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.codec.Command;
-import dev.belay.persistence.raft.codec.StoredEvent;
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.JournalSettings;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -12,6 +8,10 @@ import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,12 +60,15 @@ class PausedLeaderTest {
                 var proxyToB = new PausableTcpProxy(LOCALHOST_OF_C, "127.0.0.1", ports.get(1));
                 var proxyToC = new PausableTcpProxy("127.0.0.1", LOCALHOST_OF_C, ports.get(2));
                 var voters = createVoters(ports, false)) {
-            var processC = VoterProcess.start(voters.settings("c"), this::onOutputLine, "env", hostsFileOverride());
+            var processC =
+                    VoterProcess.start(
+                            voters.settings("c"), this::onOutputLine, "env", hostsFileOverride());
             try {
                 voters.start("a");
                 voters.start("b");
                 await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
-                assertLeaseDeniedAfterFencingDuringPause(voters, processC, List.of(proxyToA, proxyToB, proxyToC));
+                assertLeaseDeniedAfterFencingDuringPause(
+                        voters, processC, List.of(proxyToA, proxyToB, proxyToC));
             } finally {
                 processC.destroyForcibly().waitFor();
             }
@@ -84,7 +87,12 @@ class PausedLeaderTest {
                 var proxyToC = new PausableTcpProxy("127.0.0.1", LOCALHOST_OF_C, ports.get(2));
                 var voters = createVoters(ports, true)) {
             var allVoters = voters.settings("c").voters();
-            var processC = VoterProcess.start(asSoleFounder(voters.settings("c")), this::onOutputLine, "env", hostsFileOverride());
+            var processC =
+                    VoterProcess.start(
+                            asSoleFounder(voters.settings("c")),
+                            this::onOutputLine,
+                            "env",
+                            hostsFileOverride());
             try {
                 await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
                 voters.start("a");
@@ -94,11 +102,14 @@ class PausedLeaderTest {
                         .until(() -> {
                             var _ = voters.journal("a").changeVoters(allVoters);
                             var _ = voters.journal("b").changeVoters(allVoters);
-                            processC.outputWriter().append(VoterProcess.changeVotersLine(allVoters)).flush();
+                            processC.outputWriter()
+                                    .append(VoterProcess.changeVotersLine(allVoters))
+                                    .flush();
                             return voters.journal("a").voterIds().size() == 3
                                     && voters.journal("b").voterIds().size() == 3;
                         });
-                assertLeaseDeniedAfterFencingDuringPause(voters, processC, List.of(proxyToA, proxyToB, proxyToC));
+                assertLeaseDeniedAfterFencingDuringPause(
+                        voters, processC, List.of(proxyToA, proxyToB, proxyToC));
             } finally {
                 processC.destroyForcibly().waitFor();
             }
@@ -127,7 +138,10 @@ class PausedLeaderTest {
                         "b", "localhost:" + ports.get(1),
                         "c", "localhost:" + ports.get(2)),
                 settings ->
-                        (dynamicVoters ? settings.withBootstrapMode(JournalSettings.BootstrapMode.JOIN) : settings)
+                        (dynamicVoters
+                                        ? settings.withBootstrapMode(
+                                                JournalSettings.BootstrapMode.JOIN)
+                                        : settings)
                                 .withElectionTimeouts(
                                         Duration.ofSeconds(1),
                                         settings.node().equals("c")
@@ -144,8 +158,8 @@ class PausedLeaderTest {
      * Fences a server while c is paused, then lets c run in isolation for a while before
      * reconnecting it.
      */
-    private void assertLeaseDeniedAfterFencingDuringPause(TestVoters voters, Process processC, List<PausableTcpProxy> proxies)
-            throws Exception {
+    private void assertLeaseDeniedAfterFencingDuringPause(
+            TestVoters voters, Process processC, List<PausableTcpProxy> proxies) throws Exception {
         voters.forceLeader("c");
         append(voters, 1, new JournalGuard.Admits(ALPHA, INCARNATION));
         processC.outputWriter().append(ALPHA.value()).append('\n').flush();
@@ -157,7 +171,11 @@ class PausedLeaderTest {
         long fencedNanos = System.nanoTime();
         signal(processC, "CONT");
         await().atMost(TestVoters.TIMEOUT)
-                .until(() -> requestTimes.stream().filter(requestNanos -> requestNanos > fencedNanos).count() >= 10);
+                .until(() ->
+                        requestTimes.stream()
+                                        .filter(requestNanos -> requestNanos > fencedNanos)
+                                        .count()
+                                >= 10);
         proxies.forEach(PausableTcpProxy::resume);
 
         await().atMost(TestVoters.TIMEOUT).until(() -> verdictsSince(fencedNanos).size() >= 10);

@@ -1,17 +1,17 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.codec.HistoryEntry;
-import dev.belay.persistence.raft.codec.Query;
-import dev.belay.persistence.raft.store.JournalLogic;
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.store.JournalStore;
-import dev.belay.persistence.raft.store.ReplyCodec;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.model.WireNames;
 import dev.belay.persistence.kryo.DecisionTypes;
 import dev.belay.persistence.kryo.KryoSerializer;
+import dev.belay.persistence.raft.codec.HistoryEntry;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.JournalLogic;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.JournalStore;
+import dev.belay.persistence.raft.store.ReplyCodec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,11 +58,16 @@ class ReleasedLogTest {
         var expectedTypes =
                 Pattern.compile("\"event\":\\{\"type\":\"(\\w+)\"")
                         .matcher(
-                                Files.readString(RELEASES_DIR.resolve(release).resolve("events.json")));
+                                Files.readString(
+                                        RELEASES_DIR.resolve(release).resolve("events.json")));
 
         assertThat(eventTypes(release))
                 .isNotEmpty()
-                .isEqualTo(expectedTypes.results().map((MatchResult event) -> event.group(1)).toList());
+                .isEqualTo(
+                        expectedTypes
+                                .results()
+                                .map((MatchResult event) -> event.group(1))
+                                .toList());
     }
 
     private List<String> eventTypes(String release) throws Exception {
@@ -94,7 +99,8 @@ class ReleasedLogTest {
                             .isNotInstanceOf(JournalReply.Malformed.class);
                 }
             }
-            return ((JournalReply.History) logic.query(new Query.History(1, 1000, 1 << 24))).entries();
+            return ((JournalReply.History) logic.query(new Query.History(1, 1000, 1 << 24)))
+                    .entries();
         }
     }
 

@@ -1,5 +1,10 @@
 package dev.belay.persistence.raft;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.persistence.kryo.testing.RandomValueGenerator;
+import dev.belay.persistence.kryo.testing.ReleaseClassLoader;
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.CommandCodec;
 import dev.belay.persistence.raft.codec.Query;
@@ -9,11 +14,6 @@ import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.JournalStore;
 import dev.belay.persistence.raft.store.ReplyCodec;
 import dev.belay.persistence.raft.store.SnapshotFile;
-import static org.assertj.core.api.Assertions.assertThat;
-
-import dev.belay.cluster.version.ClusterVersion;
-import dev.belay.persistence.kryo.testing.RandomValueGenerator;
-import dev.belay.persistence.kryo.testing.ReleaseClassLoader;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
@@ -60,7 +60,10 @@ class ReleasedVotersTest {
 
     private static Method releasedMethod(String className, String name, Class<?>... parameterTypes)
             throws ReflectiveOperationException {
-        var method = RELEASED_BUILD.loadClass(RAFT_PACKAGE + className).getDeclaredMethod(name, parameterTypes);
+        var method =
+                RELEASED_BUILD
+                        .loadClass(RAFT_PACKAGE + className)
+                        .getDeclaredMethod(name, parameterTypes);
         method.setAccessible(true);
         return method;
     }
@@ -69,7 +72,8 @@ class ReleasedVotersTest {
             throws ReflectiveOperationException {
         var decode = releasedMethod(codec, "decode", byte[].class);
         var decoded = decode.invoke(null, bytes);
-        return (byte[]) releasedMethod(codec, "encode", decode.getReturnType()).invoke(null, decoded);
+        return (byte[])
+                releasedMethod(codec, "encode", decode.getReturnType()).invoke(null, decoded);
     }
 
     @Test
@@ -84,7 +88,9 @@ class ReleasedVotersTest {
             var reply = (JournalReply) generator.generate(JournalReply.class);
             if (SUPPORTED_BY_RELEASE.test(reply)) {
                 var bytes = ReplyCodec.encode(reply);
-                assertThat(roundTripThroughRelease("ReplyCodec", bytes)).as("%s", reply).isEqualTo(bytes);
+                assertThat(roundTripThroughRelease("ReplyCodec", bytes))
+                        .as("%s", reply)
+                        .isEqualTo(bytes);
             }
         }
     }
@@ -119,7 +125,9 @@ class ReleasedVotersTest {
                 commands.add(
                         (byte[])
                                 encode.invoke(
-                                        null, constructor.newInstance(new UUID(2, commands.size()), command)));
+                                        null,
+                                        constructor.newInstance(
+                                                new UUID(2, commands.size()), command)));
             }
         }
         return commands;
@@ -164,7 +172,8 @@ class ReleasedVotersTest {
                         releasedMethod("JournalStore", "open", Path.class)
                                 .invoke(null, directory.resolve("released.mv"))) {
             var constructor =
-                    RELEASED_BUILD.loadClass(RAFT_PACKAGE + "JournalLogic")
+                    RELEASED_BUILD
+                            .loadClass(RAFT_PACKAGE + "JournalLogic")
                             .getDeclaredConstructor(storeClass, Collection.class);
             constructor.setAccessible(true);
             var logic = constructor.newInstance(store, VOTERS);

@@ -1,12 +1,12 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.store.JournalReply;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.store.JournalReply;
 import java.nio.file.Path;
 import java.util.UUID;
 import java.util.stream.IntStream;
@@ -25,14 +25,17 @@ class ReplicationTest {
         try (var voters = TestVoters.start(directory, 3)) {
             var leader = voters.awaitLeader();
             var follower = voters.anyJournalExcept(leader);
-            assertThat(get(follower.append(event("vm|a", 1, "one")))).isEqualTo(new JournalReply.Done());
+            assertThat(get(follower.append(event("vm|a", 1, "one"))))
+                    .isEqualTo(new JournalReply.Done());
 
             voters.stop(leader);
 
-            assertThat(get(follower.append(event("vm|a", 2, "two")))).isEqualTo(new JournalReply.Done());
+            assertThat(get(follower.append(event("vm|a", 2, "two"))))
+                    .isEqualTo(new JournalReply.Done());
             assertThat(readEventTexts(follower, "vm|a")).containsExactly("one", "two");
             voters.start(leader);
-            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal(leader).newestOffset() == 2);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> voters.journal(leader).newestOffset() == 2);
             assertThat(voters.fatalErrors).isEmpty();
         }
     }
@@ -41,8 +44,11 @@ class ReplicationTest {
     void lastRemainingVoterReportsNoLeader() {
         try (var voters = TestVoters.start(directory, 3)) {
             var survivor = voters.anyJournalExcept(voters.awaitLeader());
-            await().atMost(TestVoters.TIMEOUT).until(() -> survivor.hasQuorumContact() && survivor.hasLeader());
-            voters.names().stream().filter(name -> voters.journal(name) != survivor).forEach(voters::stop);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> survivor.hasQuorumContact() && survivor.hasLeader());
+            voters.names().stream()
+                    .filter(name -> voters.journal(name) != survivor)
+                    .forEach(voters::stop);
             await().atMost(TestVoters.TIMEOUT).until(() -> !survivor.hasLeader());
             assertThat(survivor.hasQuorumContact()).isFalse();
         }
@@ -66,10 +72,12 @@ class ReplicationTest {
         try (var voters = TestVoters.start(directory, 3)) {
             var journal = voters.journal("a");
             var id = UUID.randomUUID();
-            assertThat(get(journal.submit(id, event("vm|a", 1, "x")))).isEqualTo(new JournalReply.Done());
+            assertThat(get(journal.submit(id, event("vm|a", 1, "x"))))
+                    .isEqualTo(new JournalReply.Done());
             assertThat(get(voters.journal("b").submit(id, event("vm|a", 1, "x"))))
                     .isEqualTo(new JournalReply.Done());
-            assertThat(get(journal.append(event("vm|a", 1, "y")))).isEqualTo(new JournalReply.Conflict(1));
+            assertThat(get(journal.append(event("vm|a", 1, "y"))))
+                    .isEqualTo(new JournalReply.Conflict(1));
             assertThat(readEventTexts(journal, "vm|a")).containsExactly("x");
         }
     }

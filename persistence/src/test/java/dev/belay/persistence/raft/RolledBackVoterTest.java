@@ -1,7 +1,5 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.VoterAges;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
@@ -9,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.VoterAges;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +37,8 @@ class RolledBackVoterTest {
             awaitAge(voters, "c", "b", 1);
             voters.stop("b");
             DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
-            long ageInCopy = new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
+            long ageInCopy =
+                    new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
             voters.start("b");
             awaitAge(voters, "c", "b", ageInCopy + 1);
             voters.stop("c");
@@ -61,7 +62,10 @@ class RolledBackVoterTest {
 
             // Voter b is readmitted, resyncs, and can then form a majority again.
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.fatalErrors.isEmpty());
-            assertThat(voters.fatalErrors).singleElement().asString().contains("rolled back", "resync");
+            assertThat(voters.fatalErrors)
+                    .singleElement()
+                    .asString()
+                    .contains("rolled back", "resync");
             voters.stop("b");
             voters.start("b");
             await().atMost(TestVoters.TIMEOUT)
@@ -70,7 +74,8 @@ class RolledBackVoterTest {
                                     && !Files.exists(voters.directory("b").resolve("begins-anew")));
             voters.stop("a");
             write(voters.journal("b"), 3);
-            assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2", "e3");
+            assertThat(readEventTexts(voters.journal("c"), "vm|a"))
+                    .containsExactly("e1", "e2", "e3");
             assertThat(voters.dataLossErrors).isEmpty();
         }
     }
@@ -82,7 +87,8 @@ class RolledBackVoterTest {
             awaitAge(voters, "c", "b", 1);
             voters.stop("b");
             DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
-            long ageInCopy = new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
+            long ageInCopy =
+                    new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
             voters.start("b");
             awaitAge(voters, "c", "b", ageInCopy + 1);
             voters.stopAll();

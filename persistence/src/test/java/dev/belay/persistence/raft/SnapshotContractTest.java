@@ -127,7 +127,10 @@ class SnapshotContractTest {
     @Test
     void loadsLatestUpToSequenceNrAndTimestamp() {
         expectSnapshot(upTo(savedSnapshots.get(2)), UNBOUNDED, 3);
-        expectSnapshot(SnapshotSelectionCriteria.create(UNBOUNDED, savedSnapshots.get(2).timestamp()), 13, 3);
+        expectSnapshot(
+                SnapshotSelectionCriteria.create(UNBOUNDED, savedSnapshots.get(2).timestamp()),
+                13,
+                3);
     }
 
     @Test

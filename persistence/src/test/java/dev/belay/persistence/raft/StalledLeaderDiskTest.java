@@ -1,7 +1,5 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.JournalException;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -9,6 +7,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,7 +45,8 @@ class StalledLeaderDiskTest {
             }
             long eventCount = write(voters, voters.awaitLeader(), 0);
             var stalledVoter = voters.awaitLeader();
-            var healthyVoters = voters.names().stream().filter(name -> !name.equals(stalledVoter)).toList();
+            var healthyVoters =
+                    voters.names().stream().filter(name -> !name.equals(stalledVoter)).toList();
 
             freeze(voters, stalledVoter);
             try {
@@ -57,8 +58,12 @@ class StalledLeaderDiskTest {
                                         .isIn(healthyVoters));
                 eventCount = write(voters, healthyVoters.getLast(), eventCount);
                 eventCount = write(voters, stalledVoter, eventCount);
-                await().atMost(TIMEOUT).until(() -> voters.journal(stalledVoter).voterProblem().isPresent());
-                assertThat(voters.journal(stalledVoter).voterProblem()).get().asString().contains("stalled");
+                await().atMost(TIMEOUT)
+                        .until(() -> voters.journal(stalledVoter).voterProblem().isPresent());
+                assertThat(voters.journal(stalledVoter).voterProblem())
+                        .get()
+                        .asString()
+                        .contains("stalled");
             } finally {
                 thaw(voters, stalledVoter);
             }
@@ -66,7 +71,8 @@ class StalledLeaderDiskTest {
             eventCount = write(voters, stalledVoter, eventCount);
             long expectedOffset = eventCount;
             for (var name : voters.names()) {
-                await().atMost(TIMEOUT).until(() -> voters.journal(name).newestOffset() == expectedOffset);
+                await().atMost(TIMEOUT)
+                        .until(() -> voters.journal(name).newestOffset() == expectedOffset);
             }
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -119,7 +125,8 @@ class StalledLeaderDiskTest {
     /** Appends the next event, retrying while the outcome is unknown. */
     private static long write(TestVoters voters, String name, long eventCount) {
         var command = event("vm|a", eventCount + 1, "x");
-        var successReplies = List.of(new JournalReply.Done(), new JournalReply.Conflict(eventCount + 1));
+        var successReplies =
+                List.of(new JournalReply.Done(), new JournalReply.Conflict(eventCount + 1));
         await().atMost(TIMEOUT)
                 .ignoreExceptionsInstanceOf(JournalException.OutcomeUnknown.class)
                 .until(() -> successReplies.contains(get(voters.journal(name).append(command))));

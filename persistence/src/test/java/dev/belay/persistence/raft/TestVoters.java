@@ -1,11 +1,11 @@
 package dev.belay.persistence.raft;
 
+import static org.awaitility.Awaitility.await;
+
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.codec.StoredEvent;
 import dev.belay.persistence.raft.voter.JournalSettings;
-import static org.awaitility.Awaitility.await;
-
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -41,7 +41,8 @@ public final class TestVoters implements AutoCloseable {
 
     final List<String> rolledBackNodes = new CopyOnWriteArrayList<>();
 
-    private TestVoters(Path directory, Map<String, String> voters, UnaryOperator<JournalSettings> customizer) {
+    private TestVoters(
+            Path directory, Map<String, String> voters, UnaryOperator<JournalSettings> customizer) {
         this.directory = directory;
         this.customizer = customizer;
         this.voters = voters;
@@ -66,7 +67,8 @@ public final class TestVoters implements AutoCloseable {
         return testVoters;
     }
 
-    public static TestVoters createUnstarted(Path directory, int count, UnaryOperator<JournalSettings> customizer) {
+    public static TestVoters createUnstarted(
+            Path directory, int count, UnaryOperator<JournalSettings> customizer) {
         return new TestVoters(directory, loopbackAddresses(count), customizer);
     }
 

@@ -45,7 +45,8 @@ class TornLogTest {
     }
 
     private static void awaitCaughtUp(TestVoters voters, long offset) {
-        await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("c").newestOffset() == offset);
+        await().atMost(TestVoters.TIMEOUT)
+                .until(() -> voters.journal("c").newestOffset() == offset);
     }
 
     private static void corruptLogTail(Path voterDirectory) throws IOException {

@@ -1,12 +1,12 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.store.JournalReply;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.voter.JournalSettings.BootstrapMode;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -55,11 +55,13 @@ class VoterChangeTest {
             write(voters.journal("a"), 2);
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.journal("a").isOnlyVoter("a"));
             write(voters.journal("c.3"), 3);
-            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("b.2").newestOffset() == 3);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> voters.journal("b.2").newestOffset() == 3);
             voters.stop("a");
 
             write(voters.journal("b.2"), 4);
-            assertThat(readEventTexts(voters.journal("c.3"), "vm|a")).containsExactly("e1", "e2", "e3", "e4");
+            assertThat(readEventTexts(voters.journal("c.3"), "vm|a"))
+                    .containsExactly("e1", "e2", "e3", "e4");
             assertThat(voters.journal("b.2").leader()).get().isIn("b", "c");
             voters.start("a");
             await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("a").newestOffset() == 4);
@@ -83,7 +85,8 @@ class VoterChangeTest {
             awaitVoters(voters, "b.2", "d.4", "e.5");
             voters.stop("e.5");
             write(voters.journal("d.4"), 3);
-            assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).containsExactly("e1", "e2", "e3");
+            assertThat(readEventTexts(voters.journal("b.2"), "vm|a"))
+                    .containsExactly("e1", "e2", "e3");
             assertThat(voters.fatalErrors).isEmpty();
         }
     }
@@ -114,7 +117,8 @@ class VoterChangeTest {
 
             long lastSequenceNr = get(writer);
             write(voters.journal("d.4"), lastSequenceNr + 1);
-            assertThat(readEventTexts(voters.journal("d.4"), "vm|a")).hasSize((int) lastSequenceNr + 1);
+            assertThat(readEventTexts(voters.journal("d.4"), "vm|a"))
+                    .hasSize((int) lastSequenceNr + 1);
             assertThat(voters.fatalErrors).isEmpty();
         }
     }
@@ -186,7 +190,8 @@ class VoterChangeTest {
                         return voterIds(voters, "a").equals(Set.of("a", "b.2", "d.4"));
                     });
             write(voters.journal("d.4"), 3);
-            assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).containsExactly("e1", "e2", "e3");
+            assertThat(readEventTexts(voters.journal("b.2"), "vm|a"))
+                    .containsExactly("e1", "e2", "e3");
         }
     }
 
@@ -231,7 +236,9 @@ class VoterChangeTest {
                 addresses,
                 settings ->
                         settings.withBootstrapMode(
-                                settings.node().equals("a") ? BootstrapMode.CREATE : BootstrapMode.JOIN));
+                                settings.node().equals("a")
+                                        ? BootstrapMode.CREATE
+                                        : BootstrapMode.JOIN));
     }
 
     /**

@@ -1,11 +1,11 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.store.JournalReply;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.store.JournalReply;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
@@ -56,8 +56,10 @@ class VoterPowerLossTest {
     private static FileChannel lockFile;
 
     private volatile boolean isUp;
+
     /** The latest "copy OFFSET LEADER" line printed by the {@link VoterProcess}. */
     private volatile String lastStatusLine = "";
+
     private Optional<Process> voterProcess = Optional.empty();
 
     @Test
@@ -69,7 +71,8 @@ class VoterPowerLossTest {
         addresses.put("c", VOTER_IP + ":" + ports.get(2));
         createBridge();
         powerOn();
-        try (var voters = TestVoters.withAddresses(directory, Map.copyOf(addresses), settings -> settings)) {
+        try (var voters =
+                TestVoters.withAddresses(directory, Map.copyOf(addresses), settings -> settings)) {
             voters.start("a");
             voters.start("b");
             start(voters);
@@ -95,7 +98,8 @@ class VoterPowerLossTest {
         return eventCount + 1;
     }
 
-    private static long writeDuringOutage(TestVoters voters, long eventCount) throws InterruptedException {
+    private static long writeDuringOutage(TestVoters voters, long eventCount)
+            throws InterruptedException {
         long deadline = System.nanoTime() + OUTAGE_DURATION.toNanos();
         long lastSequenceNr = eventCount;
         while (System.nanoTime() < deadline) {
@@ -107,7 +111,8 @@ class VoterPowerLossTest {
 
     private void awaitCaughtUp(long offset, Duration timeout) {
         await().atMost(timeout)
-                .untilAsserted(() -> assertThat(lastStatusLine).matches("copy " + offset + " [abc]"));
+                .untilAsserted(
+                        () -> assertThat(lastStatusLine).matches("copy " + offset + " [abc]"));
     }
 
     private void start(TestVoters voters) throws Exception {
@@ -116,7 +121,12 @@ class VoterPowerLossTest {
         voterProcess =
                 Optional.of(
                         VoterProcess.start(
-                                voters.settings("c"), this::onOutputLine, "ip", "netns", "exec", NAMESPACE));
+                                voters.settings("c"),
+                                this::onOutputLine,
+                                "ip",
+                                "netns",
+                                "exec",
+                                NAMESPACE));
     }
 
     private void onOutputLine(String line) {

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -42,6 +42,7 @@ final class VoterProcess {
 
     /**
      * Starts a voter in a new JVM.
+     *
      * @param onLine receives each line of output
      * @param commandPrefix a wrapper command, for example to enter a network namespace
      */
@@ -82,15 +83,17 @@ final class VoterProcess {
 
     /**
      * Runs the voter.
+     *
      * @param arguments the name, directory, minimum and maximum election timeout, bootstrap mode,
-     * and {@code name=host:port} of each voter
+     *     and {@code name=host:port} of each voter
      */
     public static void main(String[] arguments) throws Exception {
         var voters = parseAddresses(Arrays.copyOfRange(arguments, 5, arguments.length));
         var journal =
                 RaftJournal.start(
                         JournalSettings.of(arguments[0], voters, Path.of(arguments[1]))
-                                .withBootstrapMode(JournalSettings.BootstrapMode.valueOf(arguments[4]))
+                                .withBootstrapMode(
+                                        JournalSettings.BootstrapMode.valueOf(arguments[4]))
                                 .withElectionTimeouts(
                                         Duration.parse(arguments[2]), Duration.parse(arguments[3])),
                         reason -> {
@@ -101,7 +104,12 @@ final class VoterProcess {
         System.out.println(UP);
         var timer = Executors.newSingleThreadScheduledExecutor();
         var lastStatus = new AtomicReference<>("");
-        var _ = timer.scheduleAtFixedRate(() -> printStatusIfChanged(journal, lastStatus), 0, 20, TimeUnit.MILLISECONDS);
+        var _ =
+                timer.scheduleAtFixedRate(
+                        () -> printStatusIfChanged(journal, lastStatus),
+                        0,
+                        20,
+                        TimeUnit.MILLISECONDS);
         // Standard input closes when the parent exits or is killed, which ends this process.
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))
                 .lines()
@@ -109,7 +117,8 @@ final class VoterProcess {
                     if (line.startsWith(CHANGE_PREFIX)) {
                         var _ =
                                 journal.changeVoters(
-                                        parseAddresses(line.substring(CHANGE_PREFIX.length()).split(" ")));
+                                        parseAddresses(
+                                                line.substring(CHANGE_PREFIX.length()).split(" ")));
                         return;
                     }
                     var _ =
@@ -132,7 +141,8 @@ final class VoterProcess {
                 .collect(Collectors.joining(" ", CHANGE_PREFIX, "\n"));
     }
 
-    private static void printStatusIfChanged(RaftJournal journal, AtomicReference<String> lastStatus) {
+    private static void printStatusIfChanged(
+            RaftJournal journal, AtomicReference<String> lastStatus) {
         var status =
                 "copy %d %s%s"
                         .formatted(
@@ -149,7 +159,7 @@ final class VoterProcess {
         System.out.println("asks " + requestNanos);
         var _ =
                 journal.renew(new ServerName(server), new Incarnation(1))
-                        .thenAccept(
-                                verdict -> System.out.println("hears " + requestNanos + " " + verdict));
+                        .thenAccept(verdict ->
+                                System.out.println("hears " + requestNanos + " " + verdict));
     }
 }

@@ -1,10 +1,5 @@
 package dev.belay.persistence.raft;
 
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.JournalException;
-import dev.belay.persistence.raft.voter.JournalStateMachine;
-import dev.belay.persistence.raft.voter.RatisConfig;
-import dev.belay.persistence.raft.voter.VoterPeer;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
@@ -12,7 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.VoterTable.Participation;
+import dev.belay.persistence.raft.voter.JournalException;
+import dev.belay.persistence.raft.voter.JournalStateMachine;
+import dev.belay.persistence.raft.voter.RatisConfig;
+import dev.belay.persistence.raft.voter.VoterPeer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,7 +46,10 @@ class WipedVoterTest {
                     .contains("belay server readmit b");
             write(voters.journal("a"), 2);
             assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
-            assertThat(voters.directory("b").resolve("raft").resolve(RatisConfig.GROUP.getUuid() + ""))
+            assertThat(
+                            voters.directory("b")
+                                    .resolve("raft")
+                                    .resolve(RatisConfig.GROUP.getUuid() + ""))
                     .doesNotExist();
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -95,7 +98,10 @@ class WipedVoterTest {
 
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
             assertThat(readEventTexts(voters.journal("a"), "vm|a")).containsExactly("e1");
-            assertThat(voters.directory("b").resolve("raft").resolve(RatisConfig.GROUP.getUuid() + ""))
+            assertThat(
+                            voters.directory("b")
+                                    .resolve("raft")
+                                    .resolve(RatisConfig.GROUP.getUuid() + ""))
                     .doesNotExist();
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -176,7 +182,8 @@ class WipedVoterTest {
 
             voters.start("a");
 
-            await().atMost(TestVoters.TIMEOUT).until(() -> !readEventTexts(voters.journal("a"), "vm|a").isEmpty());
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> !readEventTexts(voters.journal("a"), "vm|a").isEmpty());
             await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("b").newestOffset() >= 1);
             assertThat(voters.dataLossErrors).isEmpty();
         }
@@ -293,7 +300,9 @@ class WipedVoterTest {
                                 .allMatch(name ->
                                         voters.names().stream()
                                                 .allMatch(observer ->
-                                                        participation(voters.journal(observer), name)
+                                                        participation(
+                                                                        voters.journal(observer),
+                                                                        name)
                                                                 == Participation.TAKEN)));
     }
 

@@ -1,7 +1,7 @@
 package dev.belay.decision.drill.plan;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -16,12 +16,16 @@ import java.util.Optional;
 /**
  * The schedule and latest results of automatic failover drills. A drill temporarily isolates one
  * server. Every server is tested once a month, with at most one drill per day.
+ *
  * @param schedule empty if automatic drills are disabled
  * @param scheduledAt when the schedule was set. If that day's start time had already passed, the
- * first drill waits for the next day.
+ *     first drill waits for the next day.
  * @param lastDrills the latest drill of each server, including manual drills
  */
-public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @WireName("since") Instant scheduledAt, @WireName("last") List<LastDrill> lastDrills) {
+public record DrillPlan(
+        @WireName("monthly") Optional<TimeOfDay> schedule,
+        @WireName("since") Instant scheduledAt,
+        @WireName("last") List<LastDrill> lastDrills) {
     public static final DrillPlan EMPTY = new DrillPlan(Optional.empty(), Instant.EPOCH, List.of());
 
     /** How long after the scheduled time a drill may still start. */
@@ -32,10 +36,12 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
 
     /**
      * The time at which drills start.
+     *
      * @param zone a time zone ID such as Europe/Berlin
      * @param allowPowerOff whether fence agents may actually power servers off
      */
-    public record TimeOfDay(int hour, int minute, String zone, @WireName("mayBeOff") boolean allowPowerOff) {
+    public record TimeOfDay(
+            int hour, int minute, String zone, @WireName("mayBeOff") boolean allowPowerOff) {
         boolean hasValidTime() {
             try {
                 var _ = LocalTime.of(hour, minute);
@@ -75,9 +81,11 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
 
     /**
      * The latest drill of a server.
+     *
      * @param result a message for users, or empty if there is no result yet
      */
-    public record LastDrill(ServerName server, Instant at, @WireName("course") Verdict verdict, String result) {
+    public record LastDrill(
+            ServerName server, Instant at, @WireName("course") Verdict verdict, String result) {
         public boolean needsAttention() {
             return verdict == Verdict.OTHERWISE || verdict == Verdict.REFUSED;
         }
@@ -93,6 +101,7 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
 
     /**
      * Returns the server whose drill should start now, if any.
+     *
      * @param servers all servers of the cluster
      */
     public Optional<ServerName> dueServer(Instant now, Collection<ServerName> servers) {
@@ -135,7 +144,8 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
     private boolean isDue(ServerName server, ZonedDateTime windowStart) {
         return lastDrillOf(server)
                 .filter(drill ->
-                        drill.verdict() != Verdict.REFUSED && !drill.at().isAfter(windowStart.toInstant()))
+                        drill.verdict() != Verdict.REFUSED
+                                && !drill.at().isAfter(windowStart.toInstant()))
                 .filter(drill ->
                         drill.at()
                                 .atZone(windowStart.getZone())
@@ -147,7 +157,8 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
 
     /** Returns whether enough of today's window remains to retry a drill that cannot start now. */
     public boolean canPostpone(Instant now) {
-        return schedule.filter(time -> now.isBefore(time.latestOccurrence(now).toInstant().plus(MAX_POSTPONEMENT)))
+        return schedule.filter(time ->
+                        now.isBefore(time.latestOccurrence(now).toInstant().plus(MAX_POSTPONEMENT)))
                 .isPresent();
     }
 }

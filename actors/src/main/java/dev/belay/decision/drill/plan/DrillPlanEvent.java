@@ -1,10 +1,10 @@
 package dev.belay.decision.drill.plan;
 
-import dev.belay.model.WireName;
-import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -12,14 +12,17 @@ import java.util.Optional;
 public sealed interface DrillPlanEvent extends JournalEvent {
     /**
      * The drill schedule was changed.
+     *
      * @param schedule empty if automatic drills were disabled
      */
-    record DrillsPlanned(Instant at, @WireName("monthly") Optional<TimeOfDay> schedule) implements DrillPlanEvent {}
+    record DrillsPlanned(Instant at, @WireName("monthly") Optional<TimeOfDay> schedule)
+            implements DrillPlanEvent {}
 
     /** A node started the scheduled drill of this server. */
     record DrillBegan(Instant at, ServerName server) implements DrillPlanEvent {}
 
     /** A scheduled or manual drill finished, or was refused. */
-    record DrillEnded(Instant at, ServerName server, @WireName("course") Verdict verdict, String result)
+    record DrillEnded(
+            Instant at, ServerName server, @WireName("course") Verdict verdict, String result)
             implements DrillPlanEvent {}
 }

@@ -1,19 +1,21 @@
 package dev.belay.decision.drill.plan;
 
-import dev.belay.model.WireName;
-import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Optional;
 
 /** A request to schedule or start a failover drill, or to record its result. */
 public sealed interface DrillPlanInput {
     /** Sets the drill schedule, or disables automatic drills if {@code schedule} is empty. */
-    record PlanDrills(@WireName("monthly") Optional<TimeOfDay> schedule) implements DrillPlanInput {}
+    record PlanDrills(@WireName("monthly") Optional<TimeOfDay> schedule)
+            implements DrillPlanInput {}
 
     /**
      * Requests permission to isolate a server whose drill is due.
+     *
      * @param servers all servers of the cluster
      */
     record BeginDrill(ServerName server, List<ServerName> servers) implements DrillPlanInput {
@@ -23,5 +25,7 @@ public sealed interface DrillPlanInput {
     }
 
     /** Records a drill's result. The node that monitored the drill sends this request. */
-    @WireName("TellDrill") record RecordDrillResult(ServerName server, @WireName("course") Verdict verdict, String result) implements DrillPlanInput {}
+    @WireName("TellDrill")
+    record RecordDrillResult(ServerName server, @WireName("course") Verdict verdict, String result)
+            implements DrillPlanInput {}
 }

@@ -5,8 +5,8 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlan.LastDrill;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlanEvent.DrillBegan;
 import dev.belay.decision.drill.plan.DrillPlanEvent.DrillEnded;
 import dev.belay.decision.drill.plan.DrillPlanEvent.DrillsPlanned;
@@ -33,7 +33,8 @@ public final class DrillPlanStateMachine {
                             Reason.UNSUPPORTED,
                             "Invalid time of day or unknown time zone '%s'"
                                     .formatted(schedule.get().zone()));
-            case DrillPlanInput.PlanDrills(var schedule) -> accepted(new DrillsPlanned(at, schedule));
+            case DrillPlanInput.PlanDrills(var schedule) ->
+                    accepted(new DrillsPlanned(at, schedule));
             case DrillPlanInput.BeginDrill(var server, var servers) ->
                     state.dueServer(at, servers).filter(server::equals).isPresent()
                             ? accepted(new DrillBegan(at, server))
@@ -51,7 +52,8 @@ public final class DrillPlanStateMachine {
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static DrillPlan apply(DrillPlan state, DrillPlanEvent event) {
         return switch (event) {
-            case DrillsPlanned(var at, var schedule) -> new DrillPlan(schedule, at, state.lastDrills());
+            case DrillsPlanned(var at, var schedule) ->
+                    new DrillPlan(schedule, at, state.lastDrills());
             // If the previous drill needs attention, use OTHERWISE (not as forecast) to keep the
             // server flagged until this drill succeeds.
             case DrillBegan(var at, var server) ->
@@ -60,7 +62,8 @@ public final class DrillPlanStateMachine {
                             state.lastDrillOf(server)
                                     .filter(LastDrill::needsAttention)
                                     .map(drill ->
-                                            new LastDrill(server, at, Verdict.OTHERWISE, drill.result()))
+                                            new LastDrill(
+                                                    server, at, Verdict.OTHERWISE, drill.result()))
                                     .orElse(new LastDrill(server, at, Verdict.UNKNOWN, "")));
             case DrillEnded(var at, var server, var verdict, var result) ->
                     withLastDrill(state, new LastDrill(server, at, verdict, result));

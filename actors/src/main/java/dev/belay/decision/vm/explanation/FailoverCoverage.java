@@ -1,8 +1,8 @@
 package dev.belay.decision.vm.explanation;
 
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -38,10 +38,12 @@ final class FailoverCoverage {
      */
     static Optional<String> staleReason(RunRight runRight, ClusterView view) {
         var server = view.server(runRight.server());
-        if (server.filter(serverView -> serverView.incarnation().isAfter(runRight.incarnation())).isPresent()) {
+        if (server.filter(serverView -> serverView.incarnation().isAfter(runRight.incarnation()))
+                .isPresent()) {
             return Optional.of("has since restarted");
         }
-        return server.filter(serverView -> !serverView.acceptsWork()).map(_ -> "is not responding to this node");
+        return server.filter(serverView -> !serverView.acceptsWork())
+                .map(_ -> "is not responding to this node");
     }
 
     /**
@@ -49,8 +51,12 @@ final class FailoverCoverage {
      * together.
      */
     static boolean hasFailoverTarget(Present state, RunRight runRight, ClusterView view) {
-        var refusals = List.of(new PlacementRefusal(runRight.server(), "the VM is already running there", true));
-        return ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals).isPresent()
+        var refusals =
+                List.of(
+                        new PlacementRefusal(
+                                runRight.server(), "the VM is already running there", true));
+        return ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals)
+                        .isPresent()
                 && shortage(state, view).isEmpty();
     }
 
@@ -63,7 +69,10 @@ final class FailoverCoverage {
         var shortage = shortage(state, view);
         if (shortage.isPresent()) {
             return "If %s fails, the other servers have enough memory for %s, but are %d MiB short for this VM."
-                    .formatted(currentServer, joinCompetingVms(shortage.get()), shortage.get().missingMiB());
+                    .formatted(
+                            currentServer,
+                            joinCompetingVms(shortage.get()),
+                            shortage.get().missingMiB());
         }
         if (state.vm().spec().isPinned()) {
             return "A local disk pins the VM to this server. If the server fails, the VM stays down until the server is back.";
@@ -75,7 +84,10 @@ final class FailoverCoverage {
         return view.servers().size() < 2
                 ? "Not protected, because there is no other server to fail over to."
                 : "Not protected, because no other server can take over (%s)."
-                        .formatted(joinRefusals(ServerEligibility.refusalsOfOtherServers(state.vm(), view, currentServer)));
+                        .formatted(
+                                joinRefusals(
+                                        ServerEligibility.refusalsOfOtherServers(
+                                                state.vm(), view, currentServer)));
     }
 
     /** Explains why the mirror's server could not start the VM. */
@@ -84,8 +96,12 @@ final class FailoverCoverage {
                 ? describeMissingTarget(state, state.runRight().server(), view)
                 : "Blocked by "
                         + joinRefusals(
-                                ServerEligibility.refusalsOfOtherServers(state.vm(), view, state.runRight().server()).stream()
-                                        .filter(refusal -> ServerEligibility.hasUpToDateDisks(state.vm(), refusal.server()))
+                                ServerEligibility.refusalsOfOtherServers(
+                                                state.vm(), view, state.runRight().server())
+                                        .stream()
+                                        .filter(refusal ->
+                                                ServerEligibility.hasUpToDateDisks(
+                                                        state.vm(), refusal.server()))
                                         .toList())
                         + ".";
     }
@@ -121,7 +137,8 @@ final class FailoverCoverage {
 
     static String describeMissingSecondServer(Vm vm, ClusterView view) {
         var refusals = vm.secondarySearch().refusals();
-        boolean wasSyncAttempted = refusals.isEmpty() || !ServerEligibility.reportedRefusals(refusals).isEmpty();
+        boolean wasSyncAttempted =
+                refusals.isEmpty() || !ServerEligibility.reportedRefusals(refusals).isEmpty();
         if (vm.secondarySearch().failures() > 0 && wasSyncAttempted) {
             return refusals.isEmpty()
                     ? "Replication was interrupted (see belay events) and will be retried after a delay."
@@ -144,7 +161,8 @@ final class FailoverCoverage {
 
     static String joinRefusals(List<PlacementRefusal> refusals) {
         return refusals.stream()
-                .map(refusal -> refusal.server() + ": " + stripTrailingPeriod(refusal.explanation()))
+                .map(refusal ->
+                        refusal.server() + ": " + stripTrailingPeriod(refusal.explanation()))
                 .collect(Collectors.joining("; "));
     }
 

@@ -1,18 +1,16 @@
 package dev.belay.decision.vm.explanation;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Maintenance;
-import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.server.ServerState.Registered;
+import dev.belay.decision.vm.lifecycle.VmRecovery;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
-import dev.belay.decision.vm.lifecycle.VmRecovery;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -23,11 +21,13 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -37,27 +37,34 @@ import java.util.Optional;
 /**
  * The user-facing status of a VM while its server is evacuated for maintenance. The evacuation is
  * complete once every VM has left the server and is running elsewhere.
+ *
  * @param inProgress true if the VM will leave without intervention; false if an operator has to act
  */
-public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgress, @WireName("why") String reason) {
+public record VmEvacuationStatus(
+        VmName vm, @WireName("moves") boolean inProgress, @WireName("why") String reason) {
 
     /**
      * Returns the status of each VM that the server's evacuation is waiting for.
+     *
      * @param maintenance the server's maintenance settings, which are more recent than those in the
-     * view
+     *     view
      */
     public static List<VmEvacuationStatus> of(
             Registered server, Maintenance maintenance, List<Present> vms, ClusterView view) {
         var name = server.server().name();
         var statuses = new ArrayList<VmEvacuationStatus>();
         vms.forEach(vm ->
-                of(name, maintenance, vm, view).map(status -> status.withBlockingJobs(vm, view)).ifPresent(statuses::add));
+                of(name, maintenance, vm, view)
+                        .map(status -> status.withBlockingJobs(vm, view))
+                        .ifPresent(statuses::add));
         ServerState.live(server)
                 .ifPresent(live -> {
-                    var listedVms = new HashSet<>(statuses.stream().map(VmEvacuationStatus::vm).toList());
+                    var listedVms =
+                            new HashSet<>(statuses.stream().map(VmEvacuationStatus::vm).toList());
                     live.reservations().keySet().stream()
                             .filter(vm -> !listedVms.contains(vm))
-                            .forEach(vm -> statuses.add(inProgress(vm, "releasing its reserved memory")));
+                            .forEach(vm ->
+                                    statuses.add(inProgress(vm, "releasing its reserved memory")));
                 });
         statuses.sort(Comparator.comparing(status -> status.vm().value()));
         return List.copyOf(statuses);
@@ -90,19 +97,29 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
             ServerName server, Maintenance maintenance, Present state, ClusterView view) {
         var vm = state.vm().spec().name();
         return switch (state) {
-            case Running s when isOn(s.runRight(), server) -> Optional.of(whileRunning(s, maintenance, view));
-            case Running s when s.vm().mirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
+            case Running s when isOn(s.runRight(), server) ->
+                    Optional.of(whileRunning(s, maintenance, view));
+            case Running s
+                    when s.vm().mirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
                     Optional.of(inProgress(vm, "dropping its mirror on this server"));
             case Pairing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.runRight(), server)
                             && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.runRight(), view) ->
-                    Optional.of(whileSyncingMirror(s.vm(), s.runRight(), s.candidate(), maintenance, view));
+                    Optional.of(
+                            whileSyncingMirror(
+                                    s.vm(), s.runRight(), s.candidate(), maintenance, view));
             case Syncing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.primary(), server)
                             && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.primary(), view) ->
-                    Optional.of(whileSyncingMirror(s.vm(), s.primary(), s.secondary().server(), maintenance, view));
+                    Optional.of(
+                            whileSyncingMirror(
+                                    s.vm(),
+                                    s.primary(),
+                                    s.secondary().server(),
+                                    maintenance,
+                                    view));
             case Pairing s when isOn(s.runRight(), server) ->
                     Optional.of(
                             inProgress(
@@ -133,7 +150,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                                     view));
             case GoingSolo s when isOn(s.winner(), server) ->
                     Optional.of(inProgress(vm, "recovering from the loss of its other server"));
-            case Starting s when isOn(s.runRight(), server) -> Optional.of(inProgress(vm, "starting up"));
+            case Starting s when isOn(s.runRight(), server) ->
+                    Optional.of(inProgress(vm, "starting up"));
             case Stopping s when isOn(s.runRight(), server) ->
                     Optional.of(
                             inProgress(
@@ -157,7 +175,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                     Stopping _,
                     FailingOver _,
                     BackingOff _ ->
-                    state.vm().terminatingReplicas().stream().anyMatch(runRight -> isOn(runRight, server))
+                    state.vm().terminatingReplicas().stream()
+                                    .anyMatch(runRight -> isOn(runRight, server))
                             ? Optional.of(
                                     inProgress(vm, "stopping its previous instance on this server"))
                             : afterLeaving(server, state, view);
@@ -178,7 +197,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                 : blockedUntilRestart(vm, runRight, view);
     }
 
-    private static VmEvacuationStatus blockedUntilRestart(Vm vm, RunRight runRight, ClusterView view) {
+    private static VmEvacuationStatus blockedUntilRestart(
+            Vm vm, RunRight runRight, ClusterView view) {
         return blocked(
                 runRight.vm(),
                 "%s. Stop the VM, or restart it on another server: belay server maintenance %s --restart-vms"
@@ -195,14 +215,19 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                         ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()));
         return refusals.isEmpty()
                 ? "live migration failed repeatedly (see belay events)"
-                : "no other server can accept a live migration: " + FailoverCoverage.joinRefusals(refusals);
+                : "no other server can accept a live migration: "
+                        + FailoverCoverage.joinRefusals(refusals);
     }
 
     /** A VM that has left the server counts as evacuated only once it runs elsewhere. */
-    private static Optional<VmEvacuationStatus> afterLeaving(ServerName server, Present state, ClusterView view) {
+    private static Optional<VmEvacuationStatus> afterLeaving(
+            ServerName server, Present state, ClusterView view) {
         boolean hasLeft =
                 state.vm().shouldRun()
-                        && state.vm().failover().filter(failover -> failover.from().equals(server)).isPresent();
+                        && state.vm()
+                                .failover()
+                                .filter(failover -> failover.from().equals(server))
+                                .isPresent();
         if (!hasLeft) {
             return Optional.empty();
         }
@@ -214,7 +239,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                                     vm,
                                     "stopped here, reserving memory on server %s"
                                             .formatted(s.candidate())));
-            case Starting s -> Optional.of(inProgress(vm, "starting on server " + s.runRight().server()));
+            case Starting s ->
+                    Optional.of(inProgress(vm, "starting on server " + s.runRight().server()));
             case FailingOver s ->
                     Optional.of(
                             inProgress(
@@ -229,7 +255,9 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                                             .formatted(s.lastRunRight().server())));
             case BackingOff _ ->
                     Optional.of(
-                            blocked(vm, "not running on any server. " + VmExplanation.of(state, view)));
+                            blocked(
+                                    vm,
+                                    "not running on any server. " + VmExplanation.of(state, view)));
             case Waiting s when s.refusals().isEmpty() ->
                     Optional.of(inProgress(vm, "stopped here, looking for another server"));
             case Waiting s -> Optional.of(blocked(vm, describeNoTarget(server, s)));
@@ -240,18 +268,23 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
 
     private static String describeNoTarget(ServerName server, Waiting state) {
         var otherRefusals =
-                state.refusals().stream().filter(refusal -> !refusal.server().equals(server)).toList();
+                state.refusals().stream()
+                        .filter(refusal -> !refusal.server().equals(server))
+                        .toList();
         return "stopped here and still down, because %s. The VM starts as soon as a server is available. To start it here, run: belay server activate %s"
                 .formatted(
                         otherRefusals.isEmpty()
                                 ? "there is no other server"
-                                : "no other server can host it: " + FailoverCoverage.joinRefusals(otherRefusals),
+                                : "no other server can host it: "
+                                        + FailoverCoverage.joinRefusals(otherRefusals),
                         server);
     }
 
-    private static VmEvacuationStatus whileInLockstep(Lockstep state, ServerName peerServer, String activity, ClusterView view) {
+    private static VmEvacuationStatus whileInLockstep(
+            Lockstep state, ServerName peerServer, String activity, ClusterView view) {
         var vm = state.vm().spec().name();
-        if (view.isInMaintenance(peerServer) && EvacuationPolicy.hasThirdServerWithCapacity(state, view)) {
+        if (view.isInMaintenance(peerServer)
+                && EvacuationPolicy.hasThirdServerWithCapacity(state, view)) {
             return inProgress(
                     vm,
                     "its other server, %s, is also in maintenance mode, so a third server will host its secondary"
@@ -270,7 +303,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                         : "its other server, %s, is not responding".formatted(peerServer));
     }
 
-    private static VmEvacuationStatus whileRunning(Running state, Maintenance maintenance, ClusterView view) {
+    private static VmEvacuationStatus whileRunning(
+            Running state, Maintenance maintenance, ClusterView view) {
         var spec = state.vm().spec();
         var vm = spec.name();
         if (state.vm().diskLender().isPresent()) {
@@ -299,12 +333,17 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                 : blockedUntilRestart(state.vm(), state.runRight(), view);
     }
 
-    private static VmEvacuationStatus whileUnmirrored(Running state, Maintenance maintenance, ClusterView view) {
+    private static VmEvacuationStatus whileUnmirrored(
+            Running state, Maintenance maintenance, ClusterView view) {
         var vm = state.vm().spec().name();
         var reason = "only this server has its disks. ";
-        boolean willBeMirrored = maintenance.restartVms() && state.vm().needsMirror() && canStillFindSecondServer(state, view);
+        boolean willBeMirrored =
+                maintenance.restartVms()
+                        && state.vm().needsMirror()
+                        && canStillFindSecondServer(state, view);
         return willBeMirrored || isOldReplicaTerminating(state, view)
-                ? inProgress(vm, reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
+                ? inProgress(
+                        vm, reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
                 : blocked(
                         vm,
                         "only this server has its disks, and %s. Stop the VM, or make another server available so that it can be live-migrated"
@@ -317,7 +356,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
     private static VmEvacuationStatus whileWithoutSecondary(Running state, ClusterView view) {
         var vm = state.vm().spec().name();
         var reason =
-                "migration requires a secondary on another server. " + FailoverCoverage.describeMissingSecondServer(state.vm(), view);
+                "migration requires a secondary on another server. "
+                        + FailoverCoverage.describeMissingSecondServer(state.vm(), view);
         return canStillFindSecondServer(state, view)
                 ? inProgress(vm, reason)
                 : blocked(
@@ -344,7 +384,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
      */
     private static boolean isOldReplicaTerminating(Running state, ClusterView view) {
         return state.vm().terminatingReplicas().stream()
-                .anyMatch(runRight -> ServerEligibility.unavailabilityReason(runRight.server(), view).isEmpty());
+                .anyMatch(runRight ->
+                        ServerEligibility.unavailabilityReason(runRight.server(), view).isEmpty());
     }
 
     private static String restartObstacle(Running state, ClusterView view) {
@@ -357,7 +398,10 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                         .filter(server -> !isOn(state.runRight(), server.name()))
                         .flatMap(server ->
                                 ServerEligibility.refusal(
-                                        state.vm(), state.vm().spec().memoryMiB(), server, List.of())
+                                        state.vm(),
+                                        state.vm().spec().memoryMiB(),
+                                        server,
+                                        List.of())
                                         .stream())
                         .toList();
         return refusals.isEmpty()

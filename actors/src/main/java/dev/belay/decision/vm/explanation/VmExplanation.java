@@ -3,12 +3,12 @@ package dev.belay.decision.vm.explanation;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
-import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.StartReadiness;
-import dev.belay.decision.vm.lifecycle.VmLevels;
+import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
@@ -16,7 +16,6 @@ import dev.belay.decision.vm.state.Vm.Problem;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -27,6 +26,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
@@ -80,7 +80,8 @@ public final class VmExplanation {
         var protection = failoverProtection(state, view);
         boolean isUnreachableForClients =
                 state instanceof Present s && VmLevels.ipv6OnlyWarning(s.vm().spec()).isPresent();
-        return protection == Protection.PROTECTED && (isUnreachableForClients || !describeProblem(state).isEmpty())
+        return protection == Protection.PROTECTED
+                        && (isUnreachableForClients || !describeProblem(state).isEmpty())
                 ? Protection.DEGRADED
                 : protection;
     }
@@ -101,7 +102,8 @@ public final class VmExplanation {
             case Running running when running.vm().diskLender().isPresent() -> Protection.DEGRADED;
             case Running running ->
                     !isStatusStale(running, view)
-                                    && FailoverCoverage.hasFailoverTarget(running, running.runRight(), view)
+                                    && FailoverCoverage.hasFailoverTarget(
+                                            running, running.runRight(), view)
                                     && view.disarmPeriod().isEmpty()
                                     && !FailoverCoverage.wouldLoseQuorum(running.runRight(), view)
                             ? Protection.PROTECTED
@@ -128,7 +130,8 @@ public final class VmExplanation {
             case Pairing s -> !FailoverCoverage.isStatusCurrent(s.runRight(), view);
             case Syncing s -> !FailoverCoverage.isStatusCurrent(s.primary(), view);
             case Lockstep s ->
-                    !(FailoverCoverage.isStatusCurrent(s.primary(), view) && FailoverCoverage.isStatusCurrent(s.secondary(), view));
+                    !(FailoverCoverage.isStatusCurrent(s.primary(), view)
+                            && FailoverCoverage.isStatusCurrent(s.secondary(), view));
             default -> false;
         };
     }
@@ -143,7 +146,9 @@ public final class VmExplanation {
         return state instanceof Present s
                 ? VmLevels.ipv6OnlyWarning(s.vm().spec())
                         .or(() -> VmLevels.untestedWarning(s.vm().spec()))
-                        .or(() -> StartReadiness.notice(s.vm().spec(), view).map(notice -> notice + "."))
+                        .or(() ->
+                                StartReadiness.notice(s.vm().spec(), view)
+                                        .map(notice -> notice + "."))
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;
@@ -169,7 +174,10 @@ public final class VmExplanation {
                         .problem()
                         .filter(_ -> ((Present) state).vm().failures() > 0)
                         .map(problem ->
-                                " Last failure: " + FailoverCoverage.stripTrailingPeriod(problem.description()) + ".")
+                                " Last failure: "
+                                        + FailoverCoverage.stripTrailingPeriod(
+                                                problem.description())
+                                        + ".")
                         .orElse("")
                 : "";
     }
@@ -181,7 +189,9 @@ public final class VmExplanation {
         return view.worstUnhealthyComponent(s.runRight().server(), s.vm().spec())
                 .map(component ->
                         " On the VM's server, %s. %s"
-                                .formatted(ServerExplanation.unhealthyReason(component), describeEvacuationPlan(s, view)))
+                                .formatted(
+                                        ServerExplanation.unhealthyReason(component),
+                                        describeEvacuationPlan(s, view)))
                 .orElse("");
     }
 
@@ -197,7 +207,8 @@ public final class VmExplanation {
     /** Returns text to append to the server's name, such as ", which is being evacuated". */
     private static String departureSuffix(Present state, RunRight runRight, ClusterView view) {
         if (state.vm().shouldMigrateFrom(runRight.server())) {
-            return ", with a migration requested to server " + state.vm().migrationTarget().orElseThrow();
+            return ", with a migration requested to server "
+                    + state.vm().migrationTarget().orElseThrow();
         }
         return view.isInMaintenance(runRight.server())
                 ? ", which is being evacuated"
@@ -218,8 +229,12 @@ public final class VmExplanation {
             case Running s -> describeRunning(s, view);
             case Pairing s when s.purpose() == PairPurpose.MIGRATION ->
                     "Running on server %s%s. Reserving memory on server %s."
-                            .formatted(s.runRight().server(), departureSuffix(s, s.runRight(), view), s.candidate());
-            case Pairing s -> pairingTemplate(s.purpose()).formatted(s.runRight().server(), s.candidate());
+                            .formatted(
+                                    s.runRight().server(),
+                                    departureSuffix(s, s.runRight(), view),
+                                    s.candidate());
+            case Pairing s ->
+                    pairingTemplate(s.purpose()).formatted(s.runRight().server(), s.candidate());
             case Syncing s when s.vm().diskLender().isPresent() ->
                     "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %d%%.%s"
                             .formatted(
@@ -256,15 +271,18 @@ public final class VmExplanation {
                                     s.secondary().server(),
                                     Stream.of(s.primary(), s.secondary())
                                             .flatMap(member ->
-                                                    FailoverCoverage.staleReason(member, view).stream()
-                                                            .map(reason -> member.server() + " " + reason))
+                                                    FailoverCoverage.staleReason(member, view)
+                                                            .stream()
+                                                            .map(reason ->
+                                                                    member.server() + " " + reason))
                                             .collect(Collectors.joining(", ")));
             case Lockstep s ->
                     "Running in lockstep on servers %s and %s. If either fails, the other continues without a reboot.%s%s"
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
-                                    FailoverCoverage.quorumWarning(view, s.primary(), s.secondary()),
+                                    FailoverCoverage.quorumWarning(
+                                            view, s.primary(), s.secondary()),
                                     s.vm().spec().guestAgent()
                                             ? ""
                                             : " Lockstep makes the guest clock fall behind, so run NTP in the guest.");
@@ -287,14 +305,17 @@ public final class VmExplanation {
                                     s.vm().deleting() ? "be deleted" : "be marked as stopped");
             case FailingOver s when isPeerServerLost(s, view) ->
                     "Servers %s and %s are unreachable, but may still be running the VM in lockstep. It will restart when either server returns. If you are certain that one is powered off, confirm it (if you are wrong, the VM may run twice): belay server confirm-off <server> --yes-i-checked"
-                            .formatted(s.lostReplica().server(), s.vm().terminatingReplicas().getLast().server());
+                            .formatted(
+                                    s.lostReplica().server(),
+                                    s.vm().terminatingReplicas().getLast().server());
             case FailingOver s when s.vm().isUpToDateOnlyOn(s.lostReplica().server()) ->
                     "Server %s is down, and no other server has up-to-date disks. The VM will start when the server returns."
                             .formatted(s.lostReplica().server());
             case FailingOver s ->
                     "Server %s is down. The VM will restart on another server once fencing is confirmed."
                             .formatted(s.lostReplica().server());
-            case BackingOff s when !s.vm().shouldRun() -> "The VM failed and will not be restarted.";
+            case BackingOff s when !s.vm().shouldRun() ->
+                    "The VM failed and will not be restarted.";
             case BackingOff s ->
                     "Failed %s. %s Restarting after a delay of %d s."
                             .formatted(
@@ -302,11 +323,13 @@ public final class VmExplanation {
                                             ? "on server " + s.lastRunRight().server()
                                             : "%d times in a row, most recently on server %s"
                                                     .formatted(
-                                                            s.vm().failures(), s.lastRunRight().server()),
+                                                            s.vm().failures(),
+                                                            s.lastRunRight().server()),
                                     s.vm().problem()
                                             .map(problem ->
                                                     "Cause: "
-                                                            + FailoverCoverage.stripTrailingPeriod(problem.description())
+                                                            + FailoverCoverage.stripTrailingPeriod(
+                                                                    problem.description())
                                                             + ".")
                                             .orElse(
                                                     "For the cause, see belay events "
@@ -348,14 +371,18 @@ public final class VmExplanation {
                     .formatted(server);
         }
         if (staleReason.isEmpty() && state.vm().diskLender().isPresent()) {
-            return describeBorrowing(server, state.vm().diskLender().get().server(), state.vm().secondarySearch().refusals());
+            return describeBorrowing(
+                    server,
+                    state.vm().diskLender().get().server(),
+                    state.vm().secondarySearch().refusals());
         }
         if (staleReason.isEmpty() && state.vm().needsLockstep()) {
             return "Running on server "
                     + server
                     + " without a secondary. "
                     + FailoverCoverage.describeMissingSecondServer(state.vm(), view)
-                    + state.vm().mirror()
+                    + state.vm()
+                            .mirror()
                             .map(mirror ->
                                     " In the meantime, its disks are mirrored to server %s."
                                             .formatted(mirror.server()))
@@ -383,7 +410,8 @@ public final class VmExplanation {
                                     " That server is quarantined after repeated failures, and only accepts VMs that no other server can host.")
                             .orElse("")
                     + (FailoverCoverage.hasFailoverTarget(state, state.runRight(), view)
-                            ? FailoverCoverage.disarmedWarning(view) + FailoverCoverage.quorumWarning(view, state.runRight())
+                            ? FailoverCoverage.disarmedWarning(view)
+                                    + FailoverCoverage.quorumWarning(view, state.runRight())
                             : " " + FailoverCoverage.describeMissingTarget(state, server, view));
         }
         return "Last seen running on server %s, which %s.%s"
@@ -407,7 +435,8 @@ public final class VmExplanation {
                 : " If the server remains unreachable from all nodes, it will be fenced and the VM will fail over.";
     }
 
-    private static String describeBorrowing(ServerName server, ServerName lender, List<PlacementRefusal> refusals) {
+    private static String describeBorrowing(
+            ServerName server, ServerName lender, List<PlacementRefusal> refusals) {
         return "Running on server %s without its local disk copy, using the mirror on server %s. The VM will be live-migrated there %s."
                 .formatted(
                         server,
@@ -459,14 +488,17 @@ public final class VmExplanation {
     private static String describeProblem(VmState state) {
         return state instanceof Present s && !RunRights.isDownOrFailingOver(s)
                 ? s.vm().problem()
-                        .map(problem -> "Since %s: %s. ".formatted(formatStartTime(problem), problem.description()))
+                        .map(problem ->
+                                "Since %s: %s. "
+                                        .formatted(formatStartTime(problem), problem.description()))
                         .orElse("")
                 : "";
     }
 
     private static String stopReasonSuffix(Vm vm) {
         return vm.problem()
-                .map(problem -> " at %s: %s".formatted(formatStartTime(problem), problem.description()))
+                .map(problem ->
+                        " at %s: %s".formatted(formatStartTime(problem), problem.description()))
                 .orElse(" as requested");
     }
 

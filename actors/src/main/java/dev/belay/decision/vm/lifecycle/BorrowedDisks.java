@@ -1,28 +1,29 @@
 package dev.belay.decision.vm.lifecycle;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerExplanation;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * Keeps a guest running after its local disks fail. The guest borrows the disks of its mirror (the lender) over the network, and then migrates to the lender's server.
+ * Keeps a guest running after its local disks fail. The guest borrows the disks of its mirror (the
+ * lender) over the network, and then migrates to the lender's server.
  *
  * <pre>
  *  Running, mirrored   --DiskFailed-------------> Running, borrowing
@@ -32,7 +33,9 @@ import java.util.Optional;
  *  Syncing             --GuestSent--------------> GoingSolo on the lender's server
  * </pre>
  *
- * <p>Invariants: a failed write is acknowledged only after the journal has marked the disks that missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once a guest has been sent, it never resumes on the source (safety.md 24).
+ * <p>Invariants: a failed write is acknowledged only after the journal has marked the disks that
+ * missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once a guest
+ * has been sent, it never resumes on the source (safety.md 24).
  */
 final class BorrowedDisks {
     private BorrowedDisks() {}
@@ -44,7 +47,8 @@ final class BorrowedDisks {
      */
     static Optional<Decision<VmEvent, VmAction>> tryLeaveUnhealthyServer(
             VmDecisionBuilder builder, Running state, RunRight mirror, boolean isRetry) {
-        var priorRefusals = ServerEligibility.reportedRefusals(state.vm().secondarySearch().refusals());
+        var priorRefusals =
+                ServerEligibility.reportedRefusals(state.vm().secondarySearch().refusals());
         boolean canLeave =
                 PairEligibility.areAllDisksMirrored(state.vm())
                         && isServerUnhealthy(state.vm(), state.runRight(), builder.context())
@@ -68,7 +72,8 @@ final class BorrowedDisks {
     }
 
     private static VmAction reserveMemory(Vm vm, RunRight mirror) {
-        return VmActions.reserve(mirror, PairEligibility.secondaryMiB(vm.spec(), PairPurpose.MIGRATION));
+        return VmActions.reserve(
+                mirror, PairEligibility.secondaryMiB(vm.spec(), PairPurpose.MIGRATION));
     }
 
     static Decision<VmEvent, VmAction> whenPairing(
@@ -83,8 +88,11 @@ final class BorrowedDisks {
                     cancelPairing(builder, List.of(new PlacementRefusal(server, reason, true)));
             case VmInput.Tick _ ->
                     isServerUnhealthy(state.vm(), state.runRight(), context)
-                                    && ServerEligibility.unavailabilityReason(mirror.server(), context.view()).isEmpty()
-                            ? VmDecisionBuilder.ignored("waiting for " + mirror.server() + " to reply")
+                                    && ServerEligibility.unavailabilityReason(
+                                                    mirror.server(), context.view())
+                                            .isEmpty()
+                            ? VmDecisionBuilder.ignored(
+                                    "waiting for " + mirror.server() + " to reply")
                             : cancelPairing(builder, List.of());
             case VmInput.BackOffElapsed _ ->
                     VmDecisionBuilder.ignored("waiting for " + mirror.server() + " to reply");
@@ -92,14 +100,17 @@ final class BorrowedDisks {
         };
     }
 
-    private static Decision<VmEvent, VmAction> cancelPairing(VmDecisionBuilder builder, List<PlacementRefusal> refusals) {
+    private static Decision<VmEvent, VmAction> cancelPairing(
+            VmDecisionBuilder builder, List<PlacementRefusal> refusals) {
         return builder.add(new VmEvent.NoPeerFound(builder.context().at(), refusals)).build();
     }
 
     private static Decision<VmEvent, VmAction> borrowAndMigrate(
             VmDecisionBuilder builder, Pairing state, RunRight mirror) {
         var context = builder.context();
-        var unhealthyComponent = context.view().worstUnhealthyComponent(state.runRight().server(), state.vm().spec());
+        var unhealthyComponent =
+                context.view()
+                        .worstUnhealthyComponent(state.runRight().server(), state.vm().spec());
         if (unhealthyComponent.isEmpty()
                 || !ServerEligibility.canGoSolo(context.view(), state.runRight())
                 || !ServerEligibility.canGoSolo(context.view(), mirror)) {
@@ -107,7 +118,10 @@ final class BorrowedDisks {
         }
         builder.add(
                         new VmEvent.LocalDisksOutdated(
-                                context.at(), state.runRight(), mirror, ServerExplanation.unhealthyReason(unhealthyComponent.get())))
+                                context.at(),
+                                state.runRight(),
+                                mirror,
+                                ServerExplanation.unhealthyReason(unhealthyComponent.get())))
                 .addAction(new VmAction.BorrowDisks(state.runRight(), mirror));
         return migrateToLender(builder, (Running) builder.state(), mirror).build();
     }
@@ -119,7 +133,8 @@ final class BorrowedDisks {
     static Optional<Decision<VmEvent, VmAction>> tryBorrow(
             VmDecisionBuilder builder, RunRight primary, RunRight mirror, String reason) {
         var context = builder.context();
-        if (!ServerEligibility.isIncarnationLive(context.view(), primary) || !ServerEligibility.isIncarnationLive(context.view(), mirror)) {
+        if (!ServerEligibility.isIncarnationLive(context.view(), primary)
+                || !ServerEligibility.isIncarnationLive(context.view(), mirror)) {
             return Optional.empty();
         }
         // Ignoring the report is safe, because the server repeats it.
@@ -140,12 +155,20 @@ final class BorrowedDisks {
             Running state, RunRight lender, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.DiskFailed(var runRight, _, _) when runRight.equals(state.runRight()) ->
-                    Optional.of(VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
+                    Optional.of(
+                            VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
             case VmInput.DiskStalled _ ->
-                    Optional.of(VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
+                    Optional.of(
+                            VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
             case VmInput.PeerLost(var claimant, var peer, var reason)
                     when claimant.equals(state.runRight()) && peer.equals(lender) ->
-                    Optional.of(restartAfterMirrorLoss(new VmDecisionBuilder(context, state), state.runRight(), lender, reason).build());
+                    Optional.of(
+                            restartAfterMirrorLoss(
+                                            new VmDecisionBuilder(context, state),
+                                            state.runRight(),
+                                            lender,
+                                            reason)
+                                    .build());
             // The migration was aborted after the guest was sent, so neither side can resume it.
             case VmInput.GuestSent(var primary, var target)
                     when primary.equals(state.runRight()) && target.equals(lender) ->
@@ -163,19 +186,29 @@ final class BorrowedDisks {
             case VmInput.ReplicaHung(var runRight, _) when runRight.equals(lender) ->
                     Optional.of(VmDecisionBuilder.ignored("there is no other disk copy"));
             case VmInput.Tick _ when state.vm().secondarySearch().failures() == 0 ->
-                    Optional.of(migrateToLender(new VmDecisionBuilder(context, state), state, lender).build());
+                    Optional.of(
+                            migrateToLender(new VmDecisionBuilder(context, state), state, lender)
+                                    .build());
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
-                    Optional.of(migrateToLender(new VmDecisionBuilder(context, state), state, lender).build());
+                    Optional.of(
+                            migrateToLender(new VmDecisionBuilder(context, state), state, lender)
+                                    .build());
             case VmInput.Tick _, VmInput.BackOffElapsed _, VmInput.Stabilized _ ->
                     Optional.of(VmDecisionBuilder.ignored("running on the disks of " + lender));
             default ->
                     VmSolo.failureReason(input, lender)
                             .map(reason ->
-                                    restartAfterMirrorLoss(new VmDecisionBuilder(context, state), state.runRight(), lender, reason).build());
+                                    restartAfterMirrorLoss(
+                                                    new VmDecisionBuilder(context, state),
+                                                    state.runRight(),
+                                                    lender,
+                                                    reason)
+                                            .build());
         };
     }
 
-    private static VmDecisionBuilder restartAfterMirrorLoss(VmDecisionBuilder builder, RunRight runRight, RunRight lender, String reason) {
+    private static VmDecisionBuilder restartAfterMirrorLoss(
+            VmDecisionBuilder builder, RunRight runRight, RunRight lender, String reason) {
         return VmRecovery.killForRestart(
                 builder,
                 runRight,
@@ -189,31 +222,40 @@ final class BorrowedDisks {
      * uplink also leads to borrowing.
      */
     private static String departureReason(VmDecisionBuilder builder, RunRight runRight) {
-        return builder.context().view().worstUnhealthyComponent(runRight.server(), builder.vm().spec()).isPresent()
+        return builder.context()
+                        .view()
+                        .worstUnhealthyComponent(runRight.server(), builder.vm().spec())
+                        .isPresent()
                 ? EvacuationPolicy.departureReason(builder.vm(), runRight, builder.context().view())
                 : "the VM stopped using its disk copy on server %s".formatted(runRight.server());
     }
 
     // --- Migration to the lender's server ---
 
-    private static VmDecisionBuilder migrateToLender(VmDecisionBuilder builder, Running state, RunRight lender) {
+    private static VmDecisionBuilder migrateToLender(
+            VmDecisionBuilder builder, Running state, RunRight lender) {
         var refusal = migrationRefusal(state, lender, builder.context());
         if (refusal.isPresent()) {
-            var isAlreadyRecorded = state.vm().secondarySearch().refusals().equals(List.of(refusal.get()));
+            var isAlreadyRecorded =
+                    state.vm().secondarySearch().refusals().equals(List.of(refusal.get()));
             return isAlreadyRecorded
                     ? builder
                     : builder.add(
-                            new VmEvent.NoPeerFound(builder.context().at(), List.of(refusal.get())));
+                            new VmEvent.NoPeerFound(
+                                    builder.context().at(), List.of(refusal.get())));
         }
         builder.add(new VmEvent.PairGranted(builder.context().at(), state.runRight(), lender));
-        return builder.addAction(reserveMemory(state.vm(), lender)).addAction(VmPairing.prepareSecondary((Syncing) builder.state()));
+        return builder.addAction(reserveMemory(state.vm(), lender))
+                .addAction(VmPairing.prepareSecondary((Syncing) builder.state()));
     }
 
-    private static Optional<PlacementRefusal> migrationRefusal(Running state, RunRight lender, VmDecisionContext context) {
+    private static Optional<PlacementRefusal> migrationRefusal(
+            Running state, RunRight lender, VmDecisionContext context) {
         if (!state.vm().shouldRun()
                 || !ServerEligibility.canGoSolo(context.view(), state.runRight())
                 || !ServerEligibility.canGoSolo(context.view(), lender)) {
-            return Optional.of(new PlacementRefusal(lender.server(), "currently not responding", false));
+            return Optional.of(
+                    new PlacementRefusal(lender.server(), "currently not responding", false));
         }
         var view = context.view();
         return PairEligibility.refusal(
@@ -231,7 +273,8 @@ final class BorrowedDisks {
         return switch (input) {
             case VmInput.SecondaryReady(var secondary, var address)
                     when secondary.equals(lender) && address.purpose() == PairPurpose.MIGRATION ->
-                    VmDecisionBuilder.actionOnly(new VmAction.StartSync(state.primary(), lender, address));
+                    VmDecisionBuilder.actionOnly(
+                            new VmAction.StartSync(state.primary(), lender, address));
             case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
                     when primary.equals(state.primary())
                             && secondary.equals(lender)
@@ -257,14 +300,16 @@ final class BorrowedDisks {
                     when server.equals(lender.server()) && epoch.equals(lender.epoch()) ->
                     abortMigration(builder, state, reason).build();
             case VmInput.Tick _ when context.view().isInMaintenance(lender.server()) ->
-                    abortMigration(builder, state, EvacuationPolicy.departureReason(lender)).build();
+                    abortMigration(builder, state, EvacuationPolicy.departureReason(lender))
+                            .build();
             case VmInput.Tick _, VmInput.BackOffElapsed _ ->
                     VmDecisionBuilder.ignored("migrating to server " + lender.server());
             default -> handleAsRunning(state, context, input);
         };
     }
 
-    private static VmDecisionBuilder onGuestSent(VmDecisionBuilder builder, Syncing state, RunRight lender) {
+    private static VmDecisionBuilder onGuestSent(
+            VmDecisionBuilder builder, Syncing state, RunRight lender) {
         if (!ServerEligibility.canGoSolo(builder.context().view(), lender)) {
             return restartAfterMirrorLoss(
                     abortMigration(builder, state, "the target server is not responding"),
@@ -272,14 +317,19 @@ final class BorrowedDisks {
                     lender,
                     "currently not responding");
         }
-        VmRecovery.beginFailover(builder, state.primary(), departureReason(builder, state.primary()), false);
-        return VmSolo.goSolo(builder, lender, state.primary(), departureReason(builder, state.primary()));
+        VmRecovery.beginFailover(
+                builder, state.primary(), departureReason(builder, state.primary()), false);
+        return VmSolo.goSolo(
+                builder, lender, state.primary(), departureReason(builder, state.primary()));
     }
 
     /** Aborts the migration. The guest keeps running on the borrowed disks. */
-    static VmDecisionBuilder abortMigration(VmDecisionBuilder builder, Syncing state, String reason) {
+    static VmDecisionBuilder abortMigration(
+            VmDecisionBuilder builder, Syncing state, String reason) {
         var lender = state.secondary();
-        return builder.add(new VmEvent.PairAborted(builder.context().at(), state.primary(), lender, reason, true))
+        return builder.add(
+                        new VmEvent.PairAborted(
+                                builder.context().at(), state.primary(), lender, reason, true))
                 .addAction(new VmAction.BorrowDisks(state.primary(), lender))
                 .addAction(
                         new VmAction.PrepareSecondary(
@@ -294,12 +344,18 @@ final class BorrowedDisks {
      * Handles the input as if no migration were in progress, and aborts the migration if the input
      * has an effect.
      */
-    private static Decision<VmEvent, VmAction> handleAsRunning(Syncing state, VmDecisionContext context, VmInput input) {
-        var decision = VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);
+    private static Decision<VmEvent, VmAction> handleAsRunning(
+            Syncing state, VmDecisionContext context, VmInput input) {
+        var decision =
+                VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);
         if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
             return decision;
         }
-        var builder = abortMigration(new VmDecisionBuilder(context, state), state, "interrupted by another operation");
+        var builder =
+                abortMigration(
+                        new VmDecisionBuilder(context, state),
+                        state,
+                        "interrupted by another operation");
         builder.addAll(accepted);
         return builder.build();
     }

@@ -38,7 +38,8 @@ public final class DiskGrowth {
         boolean isStorageFailing =
                 state.vm().diskLender().isPresent()
                         || RunRights.current(state)
-                                .flatMap(runRight -> EvacuationPolicy.unhealthyDisk(runRight.server(), view))
+                                .flatMap(runRight ->
+                                        EvacuationPolicy.unhealthyDisk(runRight.server(), view))
                                 .isPresent();
         return Optional.of("its server's storage is failing or full").filter(_ -> isStorageFailing);
     }
@@ -50,7 +51,8 @@ public final class DiskGrowth {
     static boolean isSameOrLarger(VmSpec current, VmSpec requested) {
         return current.disks().size() == requested.disks().size()
                 && IntStream.range(0, current.disks().size())
-                        .allMatch(i -> isSameOrLarger(current.disks().get(i), requested.disks().get(i)));
+                        .allMatch(i ->
+                                isSameOrLarger(current.disks().get(i), requested.disks().get(i)));
     }
 
     private static boolean isSameOrLarger(DiskSpec current, DiskSpec requested) {
@@ -70,9 +72,11 @@ public final class DiskGrowth {
 
     static Decision<VmEvent, VmAction> onDisksGrown(
             VmState.Running state, VmDecisionContext context, VmInput.DisksGrown report) {
-        return pendingActions(state).contains(new VmAction.GrowDisks(report.runRight(), report.disks()))
+        return pendingActions(state)
+                        .contains(new VmAction.GrowDisks(report.runRight(), report.disks()))
                 ? SecondServerSearch.advance(
-                                new VmDecisionBuilder(context, state).add(new VmEvent.DiskGrowthEnded(context.at())))
+                                new VmDecisionBuilder(context, state)
+                                        .add(new VmEvent.DiskGrowthEnded(context.at())))
                         .build()
                 : VmDecisionBuilder.ignored("these sizes are not awaited");
     }

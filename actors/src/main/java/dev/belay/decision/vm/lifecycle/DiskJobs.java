@@ -18,16 +18,22 @@ import java.util.List;
 final class DiskJobs {
     private DiskJobs() {}
 
-    static Decision<VmEvent, VmAction> begin(VmState.Present state, VmDecisionContext context, DiskJob job) {
+    static Decision<VmEvent, VmAction> begin(
+            VmState.Present state, VmDecisionContext context, DiskJob job) {
         if (state.vm().jobs().contains(job) || !RunRights.isInService(state, job.replica())) {
             return VmDecisionBuilder.ignored("the job is known, or its disk copy is gone");
         }
-        return new VmDecisionBuilder(context, state).add(new VmEvent.DiskJobBegan(context.at(), job)).build();
+        return new VmDecisionBuilder(context, state)
+                .add(new VmEvent.DiskJobBegan(context.at(), job))
+                .build();
     }
 
-    static Decision<VmEvent, VmAction> end(VmState.Present state, VmDecisionContext context, DiskJob job) {
+    static Decision<VmEvent, VmAction> end(
+            VmState.Present state, VmDecisionContext context, DiskJob job) {
         return state.vm().jobs().contains(job)
-                ? new VmDecisionBuilder(context, state).add(new VmEvent.DiskJobEnded(context.at(), job)).build()
+                ? new VmDecisionBuilder(context, state)
+                        .add(new VmEvent.DiskJobEnded(context.at(), job))
+                        .build()
                 : VmDecisionBuilder.ignored("no such job");
     }
 

@@ -2,16 +2,16 @@ package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -28,12 +28,17 @@ final class SecondServerSearch {
      * scheduled with a delay.
      */
     static VmDecisionBuilder advance(VmDecisionBuilder builder) {
-        if (!(builder.state() instanceof Running running) || !shouldSearch(builder, running.runRight())) {
+        if (!(builder.state() instanceof Running running)
+                || !shouldSearch(builder, running.runRight())) {
             return builder;
         }
         return builder.vm().secondarySearch().failures() > 0
                 ? builder.addAction(scheduleRetry(builder.vm()))
-                : search(builder, running.runRight(), ServerEligibility.reportedRefusals(builder.vm().secondarySearch().refusals()));
+                : search(
+                        builder,
+                        running.runRight(),
+                        ServerEligibility.reportedRefusals(
+                                builder.vm().secondarySearch().refusals()));
     }
 
     private static boolean shouldSearch(VmDecisionBuilder builder, RunRight runRight) {
@@ -42,7 +47,8 @@ final class SecondServerSearch {
                 && (vm.needsSecondServer()
                         || (vm.mirror().isEmpty()
                                 && !DiskJobs.mustDeferChanges(builder)
-                                && EvacuationPolicy.shouldMigrate(vm, runRight, builder.context().view())));
+                                && EvacuationPolicy.shouldMigrate(
+                                        vm, runRight, builder.context().view())));
     }
 
     /**
@@ -57,7 +63,12 @@ final class SecondServerSearch {
         var view = builder.context().view();
         var priorRefusals = ServerEligibility.reportedRefusals(vm.secondarySearch().refusals());
         boolean hasUntriedCandidate =
-                PairEligibility.candidates(vm, choosePurpose(builder, runRight, priorRefusals), view, runRight, priorRefusals)
+                PairEligibility.candidates(
+                                vm,
+                                choosePurpose(builder, runRight, priorRefusals),
+                                view,
+                                runRight,
+                                priorRefusals)
                         .findAny()
                         .isPresent();
         return search(builder, runRight, hasUntriedCandidate ? priorRefusals : List.of());
@@ -67,7 +78,8 @@ final class SecondServerSearch {
      * Chooses the second server's role, falling back to a disk mirror if no server is eligible for
      * lockstep.
      */
-    private static PairPurpose choosePurpose(VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+    private static PairPurpose choosePurpose(
+            VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
         var vm = builder.vm();
         var view = builder.context().view();
         if (DiskJobs.mustDeferChanges(builder) && !vm.needsLockstep()) {
@@ -82,20 +94,30 @@ final class SecondServerSearch {
                         && !PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, runRight, view)
                         // Do not fall back to a server that has not reported its QEMU version yet.
                         // It has just joined and may still qualify for lockstep.
-                        && PairEligibility.candidates(vm, PairPurpose.MIRROR, view, runRight, priorRefusals)
+                        && PairEligibility.candidates(
+                                        vm, PairPurpose.MIRROR, view, runRight, priorRefusals)
                                 .anyMatch(server -> server.qemu().isPresent());
         return shouldFallBackToMirror ? PairPurpose.MIRROR : vm.pairPurpose();
     }
 
-    static VmDecisionBuilder search(VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+    static VmDecisionBuilder search(
+            VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
         var vm = builder.vm();
         var view = builder.context().view();
         var purpose = choosePurpose(builder, runRight, priorRefusals);
-        var candidate = PairEligibility.candidates(vm, purpose, view, runRight, priorRefusals).findFirst();
+        var candidate =
+                PairEligibility.candidates(vm, purpose, view, runRight, priorRefusals).findFirst();
         if (candidate.isPresent()) {
             var server = candidate.get().name();
-            var firstStageOverride = Optional.of(SyncStage.firstFor(purpose)).filter(stage -> stage != vm.firstSyncStage());
-            return builder.add(new VmEvent.PairingTried(builder.context().at(), server, priorRefusals, firstStageOverride))
+            var firstStageOverride =
+                    Optional.of(SyncStage.firstFor(purpose))
+                            .filter(stage -> stage != vm.firstSyncStage());
+            return builder.add(
+                            new VmEvent.PairingTried(
+                                    builder.context().at(),
+                                    server,
+                                    priorRefusals,
+                                    firstStageOverride))
                     .addAction(
                             new VmAction.Reserve(
                                     server,
@@ -106,8 +128,14 @@ final class SecondServerSearch {
         return priorRefusals.isEmpty() ? builder : builder.addAction(scheduleRetry(builder.vm()));
     }
 
-    static void recordRefusals(VmDecisionBuilder builder, PairPurpose purpose, RunRight runRight, List<PlacementRefusal> priorRefusals) {
-        var refusals = PairEligibility.refusals(builder.vm(), purpose, builder.context().view(), runRight, priorRefusals);
+    static void recordRefusals(
+            VmDecisionBuilder builder,
+            PairPurpose purpose,
+            RunRight runRight,
+            List<PlacementRefusal> priorRefusals) {
+        var refusals =
+                PairEligibility.refusals(
+                        builder.vm(), purpose, builder.context().view(), runRight, priorRefusals);
         if (!(builder.state() instanceof Running)
                 || !builder.vm().secondarySearch().refusals().equals(refusals)) {
             builder.add(new VmEvent.NoPeerFound(builder.context().at(), refusals));
@@ -125,7 +153,9 @@ final class SecondServerSearch {
 
     static List<VmAction> pendingActions(Vm vm) {
         boolean isBackingOff =
-                vm.secondarySearch().failures() > 0 || !ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()).isEmpty();
+                vm.secondarySearch().failures() > 0
+                        || !ServerEligibility.reportedRefusals(vm.secondarySearch().refusals())
+                                .isEmpty();
         return vm.needsSecondServer() && isBackingOff ? List.of(scheduleRetry(vm)) : List.of();
     }
 }

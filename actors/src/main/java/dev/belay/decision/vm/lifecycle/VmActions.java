@@ -9,7 +9,8 @@ final class VmActions {
     private VmActions() {}
 
     static VmAction start(Vm vm, RunRight runRight) {
-        return new VmAction.StartReplica(runRight, vm.spec(), vm.diskHistory().withoutOrphanedDisks());
+        return new VmAction.StartReplica(
+                runRight, vm.spec(), vm.diskHistory().withoutOrphanedDisks());
     }
 
     static VmAction checkRunning(Vm vm, RunRight runRight) {

@@ -9,16 +9,16 @@ import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.BootOrder;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +33,8 @@ import java.util.stream.Stream;
 final class VmChanges {
     private VmChanges() {}
 
-    static Decision<VmEvent, VmAction> change(Present state, VmDecisionBuilder builder, VmInput.ChangeSpec change) {
+    static Decision<VmEvent, VmAction> change(
+            Present state, VmDecisionBuilder builder, VmInput.ChangeSpec change) {
         var vm = state.vm();
         var requested = change.spec();
         if (vm.deleting()) {
@@ -87,7 +88,8 @@ final class VmChanges {
                 spec.nics().stream().map(nic -> nic.withAddress(Optional.empty())).toList());
     }
 
-    private static Decision<VmEvent, VmAction> changeWhileStopped(VmDecisionBuilder builder, VmSpec requested) {
+    private static Decision<VmEvent, VmAction> changeWhileStopped(
+            VmDecisionBuilder builder, VmSpec requested) {
         var rejectionReason = DiskChange.validate(builder.vm(), requested);
         if (rejectionReason.isPresent()) {
             return new Rejected<>(Reason.UNSUPPORTED, rejectionReason.get());
@@ -114,7 +116,8 @@ final class VmChanges {
                                             .formatted(requested.name())));
         }
         boolean isGrowing = !requested.disks().equals(spec.disks());
-        var growthObstacle = DiskGrowth.rejectionReason(state, builder.context().view()).filter(_ -> isGrowing);
+        var growthObstacle =
+                DiskGrowth.rejectionReason(state, builder.context().view()).filter(_ -> isGrowing);
         if (growthObstacle.isPresent()) {
             return conflict(
                     "Cannot resize the disks of VM '%s' while %s. Try again later"
@@ -126,7 +129,9 @@ final class VmChanges {
             return conflict(isoRejection.get().formatted(requested.name()));
         }
         var excludedReplica =
-                Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream())
+                Stream.concat(
+                                RunRights.current(state).stream(),
+                                RunRights.secondary(state).stream())
                         .filter(runRight -> !requested.placement().allows(runRight.server()))
                         .findFirst();
         if (excludedReplica.isPresent()) {
@@ -143,7 +148,8 @@ final class VmChanges {
         }
         if (isIsoChanged) {
             RunRights.current(state)
-                    .ifPresent(runRight -> builder.addAction(new VmAction.SetIsos(runRight, requested.cdroms())));
+                    .ifPresent(runRight ->
+                            builder.addAction(new VmAction.SetIsos(runRight, requested.cdroms())));
         }
         return requested.level() == spec.level()
                 ? builder.build()
@@ -186,23 +192,42 @@ final class VmChanges {
                 && current.nics().equals(requested.nics())
                 && driveNames(current).equals(driveNames(requested))) {
             addUnlessEqual(fields, "device slots", current.slots().equals(requested.slots()));
-            addUnlessEqual(fields, "boot order", BootOrder.names(current).equals(BootOrder.names(requested)));
+            addUnlessEqual(
+                    fields,
+                    "boot order",
+                    BootOrder.names(current).equals(BootOrder.names(requested)));
         }
         addUnlessEqual(fields, "kernel", current.boot().equals(requested.boot()));
-        addUnlessEqual(fields, "shutdown timeout", current.shutdown().seconds() == requested.shutdown().seconds());
-        addUnlessEqual(fields, "latency budget", current.latencyBudgetMillis().equals(requested.latencyBudgetMillis()));
+        addUnlessEqual(
+                fields,
+                "shutdown timeout",
+                current.shutdown().seconds() == requested.shutdown().seconds());
+        addUnlessEqual(
+                fields,
+                "latency budget",
+                current.latencyBudgetMillis().equals(requested.latencyBudgetMillis()));
         addUnlessEqual(fields, "guest agent", current.guestAgent() == requested.guestAgent());
         addUnlessEqual(fields, "screen", current.hasScreen() == requested.hasScreen());
         addUnlessEqual(fields, "vapic", current.hasVapic() == requested.hasVapic());
         var currentHardware = current.hardware();
         var requestedHardware = requested.hardware();
         addUnlessEqual(fields, "CPU model", currentHardware.cpu().equals(requestedHardware.cpu()));
-        addUnlessEqual(fields, "CPU flags", currentHardware.flags().equals(requestedHardware.flags()));
+        addUnlessEqual(
+                fields, "CPU flags", currentHardware.flags().equals(requestedHardware.flags()));
         addUnlessEqual(fields, "UUID", currentHardware.uuid().equals(requestedHardware.uuid()));
-        addUnlessEqual(fields, "random number device", currentHardware.hasRng() == requestedHardware.hasRng());
+        addUnlessEqual(
+                fields,
+                "random number device",
+                currentHardware.hasRng() == requestedHardware.hasRng());
         addUnlessEqual(fields, "TPM", currentHardware.hasTpm() == requestedHardware.hasTpm());
-        addUnlessEqual(fields, "generation ID", currentHardware.generationId().equals(requestedHardware.generationId()));
-        addUnlessEqual(fields, "time zone", currentHardware.timeZone().equals(requestedHardware.timeZone()));
+        addUnlessEqual(
+                fields,
+                "generation ID",
+                currentHardware.generationId().equals(requestedHardware.generationId()));
+        addUnlessEqual(
+                fields,
+                "time zone",
+                currentHardware.timeZone().equals(requestedHardware.timeZone()));
         addUnlessEqual(fields, "libvirt definition", current.adopted().equals(requested.adopted()));
         addUnlessEqual(fields, "system", current.guestOs() == requested.guestOs());
         addUnlessEqual(fields, "CD drives", driveNames(current).equals(driveNames(requested)));
@@ -212,10 +237,14 @@ final class VmChanges {
                 "cloud-init data",
                 current.cloudInit().equals(requested.cloudInit())
                         && current.cloudNetwork().equals(requested.cloudNetwork()));
-        addUnlessEqual(fields, "Secure Boot certificates", current.secureBoot2023() == requested.secureBoot2023());
+        addUnlessEqual(
+                fields,
+                "Secure Boot certificates",
+                current.secureBoot2023() == requested.secureBoot2023());
         if (fields.isEmpty()
                 && !current.equals(
-                        requested.withManagementSettingsOf(current)
+                        requested
+                                .withManagementSettingsOf(current)
                                 .withPlacement(current.placement())
                                 .withCdroms(current.cdroms())
                                 .withBootOrder(current.bootOrder())

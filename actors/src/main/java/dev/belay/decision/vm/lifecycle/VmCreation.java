@@ -10,10 +10,10 @@ import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -23,11 +23,14 @@ import java.util.stream.Collectors;
 final class VmCreation {
     private VmCreation() {}
 
-    static Decision<VmEvent, VmAction> create(Absent state, VmDecisionContext context, VmInput.Create request) {
+    static Decision<VmEvent, VmAction> create(
+            Absent state, VmDecisionContext context, VmInput.Create request) {
         return VmLevels.validate(request.spec(), request.spec().level())
                 .<Decision<VmEvent, VmAction>>map(rejection -> rejection)
-                .orElseGet(
-                        () -> startIfRequested(builderWithNewVm(state, context, request.spec(), request.start()), request.start()));
+                .orElseGet(() ->
+                        startIfRequested(
+                                builderWithNewVm(state, context, request.spec(), request.start()),
+                                request.start()));
     }
 
     static Decision<VmEvent, VmAction> create(
@@ -38,15 +41,21 @@ final class VmCreation {
             return levelRejection.get();
         }
         var previousOwner = request.available().vm();
-        var previousNameIfDifferent = Optional.of(previousOwner).filter(name -> !name.equals(spec.name()));
+        var previousNameIfDifferent =
+                Optional.of(previousOwner).filter(name -> !name.equals(spec.name()));
         var candidates =
                 request.available().orphanedDisks().stream()
                         .filter(orphaned -> !orphaned.detached())
-                        .filter(orphaned -> previousNameIfDifferent.isPresent() || state.orphanedDisks().contains(orphaned))
+                        .filter(orphaned ->
+                                previousNameIfDifferent.isPresent()
+                                        || state.orphanedDisks().contains(orphaned))
                         .toList();
         var selected =
                 candidates.stream()
-                        .filter(candidate -> request.ownerEpoch().map(candidate.lastEpoch()::equals).orElse(candidates.size() == 1))
+                        .filter(candidate ->
+                                request.ownerEpoch()
+                                        .map(candidate.lastEpoch()::equals)
+                                        .orElse(candidates.size() == 1))
                         .findFirst();
         if (selected.isEmpty()) {
             return reject(noMatchMessage(previousOwner, request.ownerEpoch(), candidates));
@@ -60,36 +69,50 @@ final class VmCreation {
         }
         var builder = builderWithNewVm(state, context, spec, request.start());
         var rejection =
-                DiskChange.validate(DiskChange.withDisksOf(builder.vm(), selected.get(), previousNameIfDifferent), spec);
+                DiskChange.validate(
+                        DiskChange.withDisksOf(
+                                builder.vm(), selected.get(), previousNameIfDifferent),
+                        spec);
         return rejection.isPresent()
                 ? reject(rejection.get())
                 : startIfRequested(
-                        builder.add(new VmEvent.DisksInherited(context.at(), selected.get(), previousNameIfDifferent)),
+                        builder.add(
+                                new VmEvent.DisksInherited(
+                                        context.at(), selected.get(), previousNameIfDifferent)),
                         request.start());
     }
 
-    private static VmDecisionBuilder builderWithNewVm(Absent state, VmDecisionContext context, VmSpec spec, boolean start) {
+    private static VmDecisionBuilder builderWithNewVm(
+            Absent state, VmDecisionContext context, VmSpec spec, boolean start) {
         return new VmDecisionBuilder(context, state)
                 .add(
                         new VmEvent.VmCreated(
-                                context.at(), spec, start ? DesiredState.RUNNING : DesiredState.STOPPED));
+                                context.at(),
+                                spec,
+                                start ? DesiredState.RUNNING : DesiredState.STOPPED));
     }
 
-    private static Decision<VmEvent, VmAction> startIfRequested(VmDecisionBuilder builder, boolean start) {
+    private static Decision<VmEvent, VmAction> startIfRequested(
+            VmDecisionBuilder builder, boolean start) {
         return (start ? VmPlacement.advance(builder, List.of()) : builder).build();
     }
 
-    private static String noMatchMessage(VmName vm, Optional<Epoch> ownerEpoch, List<OrphanedDisks> candidates) {
+    private static String noMatchMessage(
+            VmName vm, Optional<Epoch> ownerEpoch, List<OrphanedDisks> candidates) {
         if (candidates.isEmpty()) {
             return "No orphaned disks from a previous VM '%s' were found. Create the VM without old disks"
                     .formatted(vm);
         }
         return "%s previous VMs named '%s' left orphaned disks. Select one, for example with --with-old-disks=%s: %s"
                 .formatted(
-                        ownerEpoch.map(epoch -> "No match for " + epoch + ". These").orElse("Several"),
+                        ownerEpoch
+                                .map(epoch -> "No match for " + epoch + ". These")
+                                .orElse("Several"),
                         vm,
                         candidates.getFirst().lastEpoch(),
-                        candidates.stream().map(VmCreation::describe).collect(Collectors.joining("; ")));
+                        candidates.stream()
+                                .map(VmCreation::describe)
+                                .collect(Collectors.joining("; ")));
     }
 
     private static String describe(OrphanedDisks orphaned) {

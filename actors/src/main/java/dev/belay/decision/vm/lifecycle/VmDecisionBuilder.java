@@ -86,7 +86,6 @@ final class VmDecisionBuilder {
 
     /** Ignores a stale or duplicate input that the current state is not waiting for. */
     static Decision<VmEvent, VmAction> ignoredInput(String activity, VmInput input) {
-        return new Ignored<>(
-                WireNames.of(input.getClass()) + " has no effect while " + activity);
+        return new Ignored<>(WireNames.of(input.getClass()) + " has no effect while " + activity);
     }
 }

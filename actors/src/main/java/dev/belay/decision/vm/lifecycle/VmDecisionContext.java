@@ -7,11 +7,13 @@ import java.util.List;
 
 /**
  * The information that is needed for a decision, in addition to the VM's state.
+ *
  * @param at the wall-clock time, which is stored for display and never affects a decision
  * @param node the name of the deciding node
  * @param timedSteps how long the VM's actor took for its own steps; included in the failover report
  */
-public record VmDecisionContext(Instant at, String node, ClusterView view, List<Failover.Step> timedSteps) {
+public record VmDecisionContext(
+        Instant at, String node, ClusterView view, List<Failover.Step> timedSteps) {
     public VmDecisionContext {
         timedSteps = List.copyOf(timedSteps);
     }

@@ -9,8 +9,8 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.model.spec.OnPowerOff;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.OnPowerOff;
 import java.util.List;
 import java.util.Optional;
 
@@ -20,7 +20,8 @@ final class VmGuest {
 
     /** Treats a shutdown from inside the guest as a stop request, if the VM's spec says so. */
     static VmDecisionBuilder applyPowerOffPolicy(VmDecisionBuilder builder, RunRight runRight) {
-        return builder.vm().shouldRun() && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
+        return builder.vm().shouldRun()
+                        && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
                 ? builder.add(new VmEvent.GuestPoweredOff(builder.context().at(), runRight))
                 : builder;
     }
@@ -30,11 +31,16 @@ final class VmGuest {
         return applyPowerOffPolicy(builder, runRight)
                 .add(
                         new VmEvent.StopBegan(
-                                builder.context().at(), runRight, true, false, VmEventHandler.POWERED_OFF_REASON))
+                                builder.context().at(),
+                                runRight,
+                                true,
+                                false,
+                                VmEventHandler.POWERED_OFF_REASON))
                 .addAction(new VmAction.StopReplica(runRight, true));
     }
 
-    static Decision<VmEvent, VmAction> onHealthReported(Present state, VmDecisionContext context, VmInput.GuestHealthReported report) {
+    static Decision<VmEvent, VmAction> onHealthReported(
+            Present state, VmDecisionContext context, VmInput.GuestHealthReported report) {
         var recordedProblem = state.vm().problem().map(Problem::description);
         if (RunRights.isDownOrFailingOver(state)
                 || !RunRights.current(state).equals(Optional.of(report.runRight()))
@@ -45,8 +51,10 @@ final class VmGuest {
                 .add(
                         report.problem()
                                 .<VmEvent>map(description ->
-                                        new VmEvent.ProblemBegan(context.at(), report.runRight(), description))
-                                .orElseGet(() -> new VmEvent.ProblemEnded(context.at(), report.runRight())))
+                                        new VmEvent.ProblemBegan(
+                                                context.at(), report.runRight(), description))
+                                .orElseGet(() ->
+                                        new VmEvent.ProblemEnded(context.at(), report.runRight())))
                 .build();
     }
 
@@ -55,7 +63,8 @@ final class VmGuest {
         return state.vm().problem().isPresent()
                         && !RunRights.isDownOrFailingOver(state)
                         && !(state instanceof Stopping)
-                ? RunRights.current(state).<VmAction>map(VmAction.CheckGuestHealth::new).stream().toList()
+                ? RunRights.current(state).<VmAction>map(VmAction.CheckGuestHealth::new).stream()
+                        .toList()
                 : List.of();
     }
 }

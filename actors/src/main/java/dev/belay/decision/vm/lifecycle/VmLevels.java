@@ -6,10 +6,10 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.Ipv6;
@@ -47,7 +47,10 @@ public final class VmLevels {
         return switch (level) {
             case RESTART -> Optional.empty();
             case COMPONENT -> checkTwoServerRequirements(spec, level);
-            case SYSTEM -> checkSecureBoot(spec).or(() -> checkFastPathAndVhost(spec)).or(() -> checkTwoServerRequirements(spec, level));
+            case SYSTEM ->
+                    checkSecureBoot(spec)
+                            .or(() -> checkFastPathAndVhost(spec))
+                            .or(() -> checkTwoServerRequirements(spec, level));
         };
     }
 
@@ -73,7 +76,8 @@ public final class VmLevels {
                 : Optional.empty();
     }
 
-    private static Optional<Rejected<VmEvent, VmAction>> checkTwoServerRequirements(VmSpec spec, ProtectionLevel level) {
+    private static Optional<Rejected<VmEvent, VmAction>> checkTwoServerRequirements(
+            VmSpec spec, ProtectionLevel level) {
         var unmirroredDisk =
                 spec.disks().stream().filter(disk -> disk.kind() != DiskKind.MIRRORED).findFirst();
         if (unmirroredDisk.isPresent()) {
@@ -124,7 +128,8 @@ public final class VmLevels {
                 ? Optional.empty()
                 : Optional.of(
                         "Lockstep has been tested with up to %d each of CPUs, disks and NICs, but this VM has %s. Test failover before relying on it."
-                                .formatted(MAX_TESTED_DEVICES, String.join(" and ", untestedCounts)));
+                                .formatted(
+                                        MAX_TESTED_DEVICES, String.join(" and ", untestedCounts)));
     }
 
     private static void addIfUntested(int count, String deviceType, List<String> untestedCounts) {
@@ -137,7 +142,8 @@ public final class VmLevels {
         return Optional.of(new Rejected<>(Reason.UNSUPPORTED, message));
     }
 
-    static Decision<VmEvent, VmAction> changeLevel(Present state, VmDecisionBuilder builder, ProtectionLevel level) {
+    static Decision<VmEvent, VmAction> changeLevel(
+            Present state, VmDecisionBuilder builder, ProtectionLevel level) {
         var spec = state.vm().spec();
         if (spec.level() == level) {
             return VmDecisionBuilder.ignored("level is already %s".formatted(level));
@@ -147,7 +153,8 @@ public final class VmLevels {
             return rejection.get();
         }
         if (state instanceof VmState.Pairing pairing) {
-            builder.addAction(new VmAction.Release(pairing.candidate(), pairing.vm().epoch().next()));
+            builder.addAction(
+                    new VmAction.Release(pairing.candidate(), pairing.vm().epoch().next()));
         }
         builder.add(new VmEvent.LevelChanged(builder.context().at(), level));
         return switch (builder.state()) {
@@ -159,7 +166,8 @@ public final class VmLevels {
                                     false)
                             .build();
             case Present _ when DiskJobs.mustDeferChanges(builder) -> builder.build();
-            case Lockstep s when !s.vm().needsLockstep() -> VmSolo.leaveLockstep(builder, s).build();
+            case Lockstep s when !s.vm().needsLockstep() ->
+                    VmSolo.leaveLockstep(builder, s).build();
             case GoingSolo _ -> builder.build();
             case VmState.Running s when s.vm().needsLockstep() && s.vm().mirror().isPresent() ->
                     VmMirror.replaceWithLockstep(builder, s).build();

@@ -4,21 +4,21 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
 
@@ -30,7 +30,8 @@ import java.util.Optional;
 final class VmMigration {
     private VmMigration() {}
 
-    static Decision<VmEvent, VmAction> request(Present state, VmDecisionContext context, ServerName to) {
+    static Decision<VmEvent, VmAction> request(
+            Present state, VmDecisionContext context, ServerName to) {
         var vm = state.vm();
         var runRight = runningReplica(state);
         if (runRight.isEmpty() || !vm.shouldRun()) {
@@ -75,7 +76,9 @@ final class VmMigration {
                     : Optional.of("not responding");
         }
         var purpose =
-                vm.spec().level() == ProtectionLevel.SYSTEM ? PairPurpose.LOCKSTEP : PairPurpose.MIGRATION;
+                vm.spec().level() == ProtectionLevel.SYSTEM
+                        ? PairPurpose.LOCKSTEP
+                        : PairPurpose.MIGRATION;
         return PairEligibility.refusals(vm, purpose, context.view(), runRight, List.of()).stream()
                 .filter(refusal ->
                         refusal.server().equals(to) || refusal.server().equals(runRight.server()))
@@ -85,7 +88,9 @@ final class VmMigration {
 
     private static Decision<VmEvent, VmAction> recordRequest(
             Present state, VmDecisionContext context, Optional<ServerName> to) {
-        return new VmDecisionBuilder(context, state).add(new VmEvent.MigrationRequested(context.at(), to)).build();
+        return new VmDecisionBuilder(context, state)
+                .add(new VmEvent.MigrationRequested(context.at(), to))
+                .build();
     }
 
     private static Decision<VmEvent, VmAction> reject(String reason) {
@@ -98,17 +103,22 @@ final class VmMigration {
      * secondary or migration target.
      */
     static boolean shouldCancel(Running state, VmDecisionContext context) {
-        return state.vm().migrationTarget()
+        return state.vm()
+                .migrationTarget()
                 .filter(to ->
-                        state.vm().secondarySearch().failures() >= EvacuationPolicy.MAX_MIGRATION_ATTEMPTS
+                        state.vm().secondarySearch().failures()
+                                        >= EvacuationPolicy.MAX_MIGRATION_ATTEMPTS
                                 // A replica that is still terminating on the target is only a
                                 // temporary obstacle.
-                                || (state.vm().terminatingReplicas().stream().noneMatch(replica -> replica.server().equals(to))
-                                        && migrationObstacle(state, state.runRight(), context, to).isPresent()))
+                                || (state.vm().terminatingReplicas().stream()
+                                                .noneMatch(replica -> replica.server().equals(to))
+                                        && migrationObstacle(state, state.runRight(), context, to)
+                                                .isPresent()))
                 .isPresent();
     }
 
     static VmDecisionBuilder cancel(VmDecisionBuilder builder) {
-        return builder.add(new VmEvent.MigrationRequested(builder.context().at(), Optional.empty()));
+        return builder.add(
+                new VmEvent.MigrationRequested(builder.context().at(), Optional.empty()));
     }
 }

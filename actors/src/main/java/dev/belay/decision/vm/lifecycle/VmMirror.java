@@ -3,9 +3,9 @@ package dev.belay.decision.vm.lifecycle;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -18,7 +18,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Handles a VM that runs on one server while a mirror on another server keeps a synchronous copy of its disks. {@link VmPairing} sets up the mirror, and {@link BorrowedDisks} takes over when the local disks fail. Mirroring ends in one of these ways:
+ * Handles a VM that runs on one server while a mirror on another server keeps a synchronous copy of
+ * its disks. {@link VmPairing} sets up the mirror, and {@link BorrowedDisks} takes over when the
+ * local disks fail. Mirroring ends in one of these ways:
  *
  * <pre>
  *  Cause                                 Event               Up-to-date copy  Next state
@@ -28,14 +30,18 @@ import java.util.Optional;
  *  VM's server is lost                   MirrorEnded         both             FailingOver
  * </pre>
  *
- * <p>In the last case, the event is stored once the mirror has terminated or the lost server is confirmed to be fenced.
+ * <p>In the last case, the event is stored once the mirror has terminated or the lost server is
+ * confirmed to be fenced.
  *
- * <p>Invariant: if a copy misses a write, the journal marks that copy as outdated before the write is acknowledged (safety.md 2). Only the server that runs the guest is trusted to report a missed write (safety.md 7).
+ * <p>Invariant: if a copy misses a write, the journal marks that copy as outdated before the write
+ * is acknowledged (safety.md 2). Only the server that runs the guest is trusted to report a missed
+ * write (safety.md 7).
  */
 final class VmMirror {
     private VmMirror() {}
 
-    static VmDecisionBuilder onMirrorSynced(VmDecisionBuilder builder, RunRight primary, RunRight mirror) {
+    static VmDecisionBuilder onMirrorSynced(
+            VmDecisionBuilder builder, RunRight primary, RunRight mirror) {
         return builder.add(new VmEvent.MirrorReached(builder.context().at(), primary, mirror))
                 .addAction(scheduleStabilized(mirror));
     }
@@ -52,7 +58,9 @@ final class VmMirror {
             Running state, VmDecisionContext context, VmInput input) {
         return state.vm().diskLender().isPresent()
                 ? BorrowedDisks.whenRunning(state, state.vm().diskLender().get(), context, input)
-                : state.vm().mirror().flatMap(mirror -> whenMirrored(state, mirror, context, input));
+                : state.vm()
+                        .mirror()
+                        .flatMap(mirror -> whenMirrored(state, mirror, context, input));
     }
 
     private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
@@ -63,7 +71,9 @@ final class VmMirror {
                         ? BorrowedDisks.tryLeaveUnhealthyServer(
                                 builder, state, mirror, input instanceof VmInput.BackOffElapsed)
                         : Optional.<Decision<VmEvent, VmAction>>empty();
-        return preemptiveMigration.isPresent() ? preemptiveMigration : whenMirrored(builder, state, mirror, input);
+        return preemptiveMigration.isPresent()
+                ? preemptiveMigration
+                : whenMirrored(builder, state, mirror, input);
     }
 
     private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
@@ -83,43 +93,69 @@ final class VmMirror {
                             VmDecisionBuilder.ignored(
                                     "a mirror cannot take over; only the primary may report a lost partner"));
             case VmInput.DiskFailed(var runRight, var disk, var reason)
-                    when runRight.equals(state.runRight()) && PairEligibility.areAllDisksMirrored(state.vm()) ->
+                    when runRight.equals(state.runRight())
+                            && PairEligibility.areAllDisksMirrored(state.vm()) ->
                     BorrowedDisks.tryBorrow(
-                            builder, state.runRight(), mirror, "disk %s failed: %s".formatted(disk, reason));
+                            builder,
+                            state.runRight(),
+                            mirror,
+                            "disk %s failed: %s".formatted(disk, reason));
             // A stall never causes a restart, because the guest can continue when its disk responds
             // again.
-            case VmInput.DiskStalled(var runRight, var reason) when runRight.equals(state.runRight()) ->
+            case VmInput.DiskStalled(var runRight, var reason)
+                    when runRight.equals(state.runRight()) ->
                     Optional.of(
                             Optional.of(state.vm())
                                     .filter(PairEligibility::areAllDisksMirrored)
                                     .filter(_ ->
-                                            EvacuationPolicy.unhealthyDisk(mirror.server(), context.view())
+                                            EvacuationPolicy.unhealthyDisk(
+                                                            mirror.server(), context.view())
                                                     .isEmpty())
-                                    .flatMap(_ -> BorrowedDisks.tryBorrow(builder, runRight, mirror, reason))
-                                    .orElseGet(() -> VmDecisionBuilder.ignored("no usable mirror")));
+                                    .flatMap(_ ->
+                                            BorrowedDisks.tryBorrow(
+                                                    builder, runRight, mirror, reason))
+                                    .orElseGet(
+                                            () -> VmDecisionBuilder.ignored("no usable mirror")));
             case VmInput.SyncCompleted(var primary, var secondary, _)
                     when primary.equals(state.runRight()) && secondary.equals(mirror) ->
                     Optional.of(VmDecisionBuilder.ignored("mirror already recorded"));
             case VmInput.Stabilized(var epoch)
-                    when epoch.equals(mirror.epoch()) && state.vm().secondarySearch().failures() > 0 ->
+                    when epoch.equals(mirror.epoch())
+                            && state.vm().secondarySearch().failures() > 0 ->
                     // A stable mirror must not reset the count of failed attempts to leave this
                     // server.
                     Optional.of(
-                            EvacuationPolicy.shouldLeave(state.vm(), state.runRight().server(), context.view())
+                            EvacuationPolicy.shouldLeave(
+                                            state.vm(), state.runRight().server(), context.view())
                                     ? VmDecisionBuilder.actionOnly(scheduleStabilized(mirror))
-                                    : builder.add(new VmEvent.VmStabilized(context.at(), epoch)).build());
+                                    : builder.add(new VmEvent.VmStabilized(context.at(), epoch))
+                                            .build());
             case VmInput.Tick _ when DiskJobs.mustDeferChanges(builder) -> Optional.empty();
             case VmInput.Tick _ when state.vm().isGrowing() ->
-                    Optional.of(dropMirrorIfSafe(builder, state, "a disk is being resized").build());
-            case VmInput.Tick _ when context.view().isInMaintenance(mirror.server()) ->
-                    Optional.of(dropMirrorIfSafe(builder, state, EvacuationPolicy.departureReason(mirror)).build());
-            case VmInput.Tick _ when EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), context.view()) ->
                     Optional.of(
-                            dropMirrorIfSafe(builder, state, EvacuationPolicy.departureReason(state.vm(), state.runRight(), context.view()))
+                            dropMirrorIfSafe(builder, state, "a disk is being resized").build());
+            case VmInput.Tick _ when context.view().isInMaintenance(mirror.server()) ->
+                    Optional.of(
+                            dropMirrorIfSafe(
+                                            builder,
+                                            state,
+                                            EvacuationPolicy.departureReason(mirror))
+                                    .build());
+            case VmInput.Tick _
+                    when EvacuationPolicy.isReadyToMigrate(
+                            state.vm(), state.runRight(), context.view()) ->
+                    Optional.of(
+                            dropMirrorIfSafe(
+                                            builder,
+                                            state,
+                                            EvacuationPolicy.departureReason(
+                                                    state.vm(), state.runRight(), context.view()))
                                     .build());
             case VmInput.Tick _ when state.vm().needsLockstep() ->
                     Optional.of(replaceWithLockstep(builder, state).build());
-            default -> VmSolo.failureReason(input, mirror).map(reason -> dropMirrorIfSafe(builder, state, reason).build());
+            default ->
+                    VmSolo.failureReason(input, mirror)
+                            .map(reason -> dropMirrorIfSafe(builder, state, reason).build());
         };
     }
 
@@ -128,9 +164,11 @@ final class VmMirror {
      * VM needs the mirror, which has every acknowledged write. Doing nothing is safe, because the
      * reason for dropping the mirror will be reported or detected again.
      */
-    static VmDecisionBuilder dropMirrorIfSafe(VmDecisionBuilder builder, Running state, String reason) {
+    static VmDecisionBuilder dropMirrorIfSafe(
+            VmDecisionBuilder builder, Running state, String reason) {
         // The only up-to-date copy must never be marked outdated.
-        return ServerEligibility.canGoSolo(builder.context().view(), state.runRight()) && state.vm().diskLender().isEmpty()
+        return ServerEligibility.canGoSolo(builder.context().view(), state.runRight())
+                        && state.vm().diskLender().isEmpty()
                 ? dropMirror(builder, state.runRight(), reason)
                 : builder;
     }
@@ -140,20 +178,27 @@ final class VmMirror {
      * secondary.
      */
     static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
-        if (PairEligibility.hasCandidate(builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.context().view())) {
-            return dropMirrorIfSafe(builder, state, "replacing the mirror with a lockstep secondary");
+        if (PairEligibility.hasCandidate(
+                builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.context().view())) {
+            return dropMirrorIfSafe(
+                    builder, state, "replacing the mirror with a lockstep secondary");
         }
-        var priorRefusals = ServerEligibility.reportedRefusals(builder.vm().secondarySearch().refusals());
-        SecondServerSearch.recordRefusals(builder, PairPurpose.LOCKSTEP, state.runRight(), priorRefusals);
+        var priorRefusals =
+                ServerEligibility.reportedRefusals(builder.vm().secondarySearch().refusals());
+        SecondServerSearch.recordRefusals(
+                builder, PairPurpose.LOCKSTEP, state.runRight(), priorRefusals);
         return builder;
     }
 
     /** Marks the mirror as outdated and lets the guest continue without it. */
-    private static VmDecisionBuilder dropMirror(VmDecisionBuilder builder, RunRight primary, String reason) {
+    private static VmDecisionBuilder dropMirror(
+            VmDecisionBuilder builder, RunRight primary, String reason) {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.add(new VmEvent.SoloGranted(builder.context().at(), primary, mirror, reason))
+                        builder.add(
+                                        new VmEvent.SoloGranted(
+                                                builder.context().at(), primary, mirror, reason))
                                 .addAction(new VmAction.GoSolo(primary, mirror))
                                 .addAction(new VmAction.StopReplica(mirror, true)))
                 .orElse(builder);
@@ -162,7 +207,8 @@ final class VmMirror {
     /** Records the mirror's termination while the VM's lost server is still being fenced. */
     static Optional<Decision<VmEvent, VmAction>> whenFailingOver(
             VmState.FailingOver state, VmDecisionContext context, VmInput input) {
-        return state.vm().mirror()
+        return state.vm()
+                .mirror()
                 .filter(mirror -> RunRights.isTerminatedOrLost(input, mirror))
                 .map(mirror ->
                         new VmDecisionBuilder(context, state)
@@ -183,7 +229,9 @@ final class VmMirror {
     static List<VmAction> pendingStopActions(Vm vm) {
         return vm.mirror()
                 .map(mirror ->
-                        List.of(new VmAction.StopReplica(mirror, true), VmActions.checkIncarnation(mirror)))
+                        List.of(
+                                new VmAction.StopReplica(mirror, true),
+                                VmActions.checkIncarnation(mirror)))
                 .orElse(List.of());
     }
 
@@ -197,7 +245,8 @@ final class VmMirror {
                     if (vm.secondarySearch().failures() > 0) {
                         actions.add(scheduleStabilized(mirror));
                     }
-                    if (!ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()).isEmpty()) {
+                    if (!ServerEligibility.reportedRefusals(vm.secondarySearch().refusals())
+                            .isEmpty()) {
                         actions.add(SecondServerSearch.scheduleRetry(vm));
                     }
                 });

@@ -1,27 +1,28 @@
 package dev.belay.decision.vm.lifecycle;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
 
 /**
- * Pairs a running VM (the primary) with a second server. The replica on that server is called the secondary here, whether it serves as a lockstep peer, a disk mirror or a migration target.
+ * Pairs a running VM (the primary) with a second server. The replica on that server is called the
+ * secondary here, whether it serves as a lockstep peer, a disk mirror or a migration target.
  *
  * <pre>
  *  Running --eligible server found--> Pairing
@@ -32,7 +33,11 @@ import java.util.List;
  *  Syncing --otherwise aborted------> GoingSolo on the primary
  * </pre>
  *
- * <p>Invariants: a secondary is unusable until the journal records the completed sync. If either replica fails before then, the primary continues, or the VM restarts from the primary's disks. Completion is recorded only after both servers confirm it. The secondary is asked only after the primary has reported completion, so the secondary's reply implies both confirmations (safety.md 22).
+ * <p>Invariants: a secondary is unusable until the journal records the completed sync. If either
+ * replica fails before then, the primary continues, or the VM restarts from the primary's disks.
+ * Completion is recorded only after both servers confirm it. The secondary is asked only after the
+ * primary has reported completion, so the secondary's reply implies both confirmations (safety.md
+ * 22).
  */
 final class VmPairing {
     private static final int MIN_PROGRESS_STEP_PERCENT = 10;
@@ -47,8 +52,10 @@ final class VmPairing {
 
     // --- Reserving a second server ---
 
-    static Decision<VmEvent, VmAction> whenPairing(Pairing state, VmDecisionContext context, VmInput input) {
-        return state.vm().mirror()
+    static Decision<VmEvent, VmAction> whenPairing(
+            Pairing state, VmDecisionContext context, VmInput input) {
+        return state.vm()
+                .mirror()
                 .map(mirror -> BorrowedDisks.whenPairing(state, mirror, context, input))
                 .orElseGet(() -> whenPairingWithoutMirror(state, context, input));
     }
@@ -62,7 +69,9 @@ final class VmPairing {
                 var secondary = new RunRight(state.vm().spec().name(), epoch, server, incarnation);
                 var builder =
                         new VmDecisionBuilder(context, state)
-                                .add(new VmEvent.PairGranted(context.at(), state.runRight(), secondary));
+                                .add(
+                                        new VmEvent.PairGranted(
+                                                context.at(), state.runRight(), secondary));
                 yield builder.addAction(prepareSecondary((Syncing) builder.state())).build();
             }
             case VmInput.ReservationRefused(var server, var epoch, var reason)
@@ -76,8 +85,10 @@ final class VmPairing {
                     ServerEligibility.unavailabilityReason(state.candidate(), context.view())
                             .map(reason -> tryAnotherServer(state, context, reason))
                             .orElseGet(() ->
-                                    VmDecisionBuilder.ignored("waiting for " + state.candidate() + " to reply"));
-            case VmInput.BackOffElapsed _ -> VmDecisionBuilder.ignored("already looking for a second server");
+                                    VmDecisionBuilder.ignored(
+                                            "waiting for " + state.candidate() + " to reply"));
+            case VmInput.BackOffElapsed _ ->
+                    VmDecisionBuilder.ignored("already looking for a second server");
             default -> handleAsRunning(state, context, input);
         };
     }
@@ -85,7 +96,10 @@ final class VmPairing {
     static VmAction prepareSecondary(Syncing state) {
         // A replica at level SYSTEM sends only network output that lockstep has compared. Mirrors
         // and migration targets therefore use level RESTART.
-        var level = state.purpose() == PairPurpose.LOCKSTEP ? ProtectionLevel.SYSTEM : ProtectionLevel.RESTART;
+        var level =
+                state.purpose() == PairPurpose.LOCKSTEP
+                        ? ProtectionLevel.SYSTEM
+                        : ProtectionLevel.RESTART;
         return new VmAction.PrepareSecondary(
                 state.secondary(),
                 state.primary(),
@@ -94,11 +108,16 @@ final class VmPairing {
                 state.vm().diskHistory().withoutOrphanedDisks());
     }
 
-    private static Decision<VmEvent, VmAction> tryAnotherServer(Pairing state, VmDecisionContext context, String reason) {
+    private static Decision<VmEvent, VmAction> tryAnotherServer(
+            Pairing state, VmDecisionContext context, String reason) {
         var builder =
-                new VmDecisionBuilder(context, state).addAction(new VmAction.Release(state.candidate(), state.vm().epoch().next()));
+                new VmDecisionBuilder(context, state)
+                        .addAction(
+                                new VmAction.Release(state.candidate(), state.vm().epoch().next()));
         return SecondServerSearch.search(
-                        builder, state.runRight(), ServerEligibility.withRefusal(state.refusals(), state.candidate(), reason))
+                        builder,
+                        state.runRight(),
+                        ServerEligibility.withRefusal(state.refusals(), state.candidate(), reason))
                 .build();
     }
 
@@ -106,8 +125,10 @@ final class VmPairing {
      * Delegates the input to {@link VmRunning}. If the resulting decision ends the pairing, the
      * reservation on the candidate is released.
      */
-    static Decision<VmEvent, VmAction> handleAsRunning(Pairing state, VmDecisionContext context, VmInput input) {
-        var decision = VmRunning.whenRunning(new Running(state.vm(), state.runRight()), context, input);
+    static Decision<VmEvent, VmAction> handleAsRunning(
+            Pairing state, VmDecisionContext context, VmInput input) {
+        var decision =
+                VmRunning.whenRunning(new Running(state.vm(), state.runRight()), context, input);
         if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
             return decision;
         }
@@ -121,8 +142,10 @@ final class VmPairing {
 
     // --- Syncing ---
 
-    static Decision<VmEvent, VmAction> whenSyncing(Syncing state, VmDecisionContext context, VmInput input) {
-        return state.vm().diskLender()
+    static Decision<VmEvent, VmAction> whenSyncing(
+            Syncing state, VmDecisionContext context, VmInput input) {
+        return state.vm()
+                .diskLender()
                 .map(lender -> BorrowedDisks.whenSyncing(state, lender, context, input))
                 .orElseGet(() -> whenSyncingFromLocalDisks(state, context, input));
     }
@@ -132,24 +155,31 @@ final class VmPairing {
         return switch (input) {
             case VmInput.SecondaryReady(var secondary, var address)
                     when secondary.equals(state.secondary()) ->
-                    VmDecisionBuilder.actionOnly(new VmAction.StartSync(state.primary(), secondary, address));
+                    VmDecisionBuilder.actionOnly(
+                            new VmAction.StartSync(state.primary(), secondary, address));
             case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
-                    when isCurrentPair(state, primary, secondary) && shouldRecordProgress(state, stage, percent) ->
+                    when isCurrentPair(state, primary, secondary)
+                            && shouldRecordProgress(state, stage, percent) ->
                     new VmDecisionBuilder(context, state)
-                            .add(new VmEvent.SyncProgressed(context.at(), secondary, stage, percent))
+                            .add(
+                                    new VmEvent.SyncProgressed(
+                                            context.at(), secondary, stage, percent))
                             .build();
             case VmInput.SyncCompleted(var primary, var secondary, _)
                     when isCurrentPair(state, primary, secondary) ->
                     new VmDecisionBuilder(context, state)
                             .addAction(new VmAction.AwaitSync(secondary, primary))
-                            .addAction(new VmAction.ScheduleSyncTimeout(CONFIRMATION_TIMEOUT, secondary.epoch()))
+                            .addAction(
+                                    new VmAction.ScheduleSyncTimeout(
+                                            CONFIRMATION_TIMEOUT, secondary.epoch()))
                             .build();
             // The journal would refuse to record the completed sync for a lost server. The loss
             // arrives separately, as ServerLost.
             case VmInput.SyncConfirmed(var primary, var secondary)
                     when isCurrentPair(state, primary, secondary)
                             && !(ServerEligibility.canReceiveRunRight(context.view(), primary)
-                                    && ServerEligibility.canReceiveRunRight(context.view(), secondary)) ->
+                                    && ServerEligibility.canReceiveRunRight(
+                                            context.view(), secondary)) ->
                     VmDecisionBuilder.ignored("one of the two servers is down");
             case VmInput.SyncConfirmed(var primary, var secondary)
                     when isCurrentPair(state, primary, secondary) ->
@@ -170,20 +200,29 @@ final class VmPairing {
                     abortSync(new VmDecisionBuilder(context, state), state, reason, false).build();
             case VmInput.SyncFailed(var primary, var secondary, var reason)
                     when isCurrentPair(state, primary, secondary) ->
-                    SecondServerSearch.advance(abortSync(new VmDecisionBuilder(context, state), state, reason, true)).build();
+                    SecondServerSearch.advance(
+                                    abortSync(
+                                            new VmDecisionBuilder(context, state),
+                                            state,
+                                            reason,
+                                            true))
+                            .build();
             case VmInput.PeerLost(var claimant, var peer, var reason)
-                    when isCurrentPair(state, claimant, peer) || isCurrentPair(state, peer, claimant) ->
+                    when isCurrentPair(state, claimant, peer)
+                            || isCurrentPair(state, peer, claimant) ->
                     abortSync(
                                     new VmDecisionBuilder(context, state),
                                     state,
                                     "the servers lost contact before the sync completed: " + reason,
                                     false)
                             .build();
-            case VmInput.Tick _ when EvacuationPolicy.isSyncTargetUnsuitable(state, context.view()) ->
+            case VmInput.Tick _
+                    when EvacuationPolicy.isSyncTargetUnsuitable(state, context.view()) ->
                     abortSync(
                                     new VmDecisionBuilder(context, state),
                                     state,
-                                    EvacuationPolicy.departureReason(state.vm(), state.secondary(), context.view()),
+                                    EvacuationPolicy.departureReason(
+                                            state.vm(), state.secondary(), context.view()),
                                     false)
                             .build();
             case VmInput.Tick _ when isSyncObsolete(state, context.view()) ->
@@ -202,7 +241,13 @@ final class VmPairing {
                     yield onPrimaryFailed(state, context, input);
                 }
                 yield VmSolo.failureReason(input, state.secondary())
-                        .map(reason -> abortSync(new VmDecisionBuilder(context, state), state, reason, false).build())
+                        .map(reason ->
+                                abortSync(
+                                                new VmDecisionBuilder(context, state),
+                                                state,
+                                                reason,
+                                                false)
+                                        .build())
                         .orElseGet(() ->
                                 VmDecisionBuilder.ignoredInput(
                                         "%s is syncing from %s"
@@ -220,7 +265,9 @@ final class VmPairing {
         var vm = state.vm();
         return switch (state.purpose()) {
             case MIRROR ->
-                    (vm.needsLockstep() && PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, state.primary(), view))
+                    (vm.needsLockstep()
+                                    && PairEligibility.hasCandidate(
+                                            vm, PairPurpose.LOCKSTEP, state.primary(), view))
                             || (EvacuationPolicy.isReadyToMigrate(vm, state.primary(), view)
                                     && !DiskJobConflicts.mustDeferChanges(state, view));
             case LOCKSTEP -> !vm.needsLockstep();
@@ -245,15 +292,20 @@ final class VmPairing {
                         && percent < 100);
     }
 
-    private static Decision<VmEvent, VmAction> onSyncConfirmed(VmDecisionBuilder builder, Syncing state) {
+    private static Decision<VmEvent, VmAction> onSyncConfirmed(
+            VmDecisionBuilder builder, Syncing state) {
         if (state.purpose() == PairPurpose.MIRROR) {
             return VmMirror.onMirrorSynced(builder, state.primary(), state.secondary()).build();
         }
         if (state.purpose() == PairPurpose.MIGRATION) {
             return completeMigration(builder, state).build();
         }
-        builder.add(new VmEvent.LockstepReached(builder.context().at(), state.primary(), state.secondary()))
-                .addAction(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, state.secondary().epoch()));
+        builder.add(
+                        new VmEvent.LockstepReached(
+                                builder.context().at(), state.primary(), state.secondary()))
+                .addAction(
+                        new VmAction.ScheduleStabilized(
+                                VmRecovery.STABLE_RUN_TIME, state.secondary().epoch()));
         if (state.vm().spec().isMirrored()) {
             lockstepChecks(state.primary(), state.secondary()).forEach(builder::addAction);
         }
@@ -269,7 +321,9 @@ final class VmPairing {
         if (!ServerEligibility.canGoSolo(builder.context().view(), state.secondary())) {
             return abortSync(builder, state, "the target server is not responding", false);
         }
-        var reason = EvacuationPolicy.departureReason(state.vm(), state.primary(), builder.context().view());
+        var reason =
+                EvacuationPolicy.departureReason(
+                        state.vm(), state.primary(), builder.context().view());
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
         return VmSolo.goSolo(builder, state.secondary(), state.primary(), reason);
     }
@@ -287,14 +341,22 @@ final class VmPairing {
 
     /**
      * Aborts the sync and terminates the secondary.
+     *
      * @param skipSolo true to omit the {@code GoSolo} command, because the primary is already
-     * standalone or is also being terminated
+     *     standalone or is also being terminated
      */
-    static VmDecisionBuilder abortSync(VmDecisionBuilder builder, Syncing state, String reason, boolean skipSolo) {
+    static VmDecisionBuilder abortSync(
+            VmDecisionBuilder builder, Syncing state, String reason, boolean skipSolo) {
         if (state.vm().diskLender().isPresent()) {
             return BorrowedDisks.abortMigration(builder, state, reason);
         }
-        builder.add(new VmEvent.PairAborted(builder.context().at(), state.primary(), state.secondary(), reason, skipSolo));
+        builder.add(
+                new VmEvent.PairAborted(
+                        builder.context().at(),
+                        state.primary(),
+                        state.secondary(),
+                        reason,
+                        skipSolo));
         if (!skipSolo) {
             builder.addAction(new VmAction.GoSolo(state.primary(), state.secondary()));
         }
@@ -304,9 +366,11 @@ final class VmPairing {
     /**
      * Recovers as if the VM ran on a single server, because an unsynced secondary cannot take over.
      */
-    private static Decision<VmEvent, VmAction> onPrimaryFailed(Syncing state, VmDecisionContext context, VmInput input) {
+    private static Decision<VmEvent, VmAction> onPrimaryFailed(
+            Syncing state, VmDecisionContext context, VmInput input) {
         var reason = "the primary failed before the sync completed";
-        var decision = VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);
+        var decision =
+                VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);
         if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
             return abortSync(new VmDecisionBuilder(context, state), state, reason, false).build();
         }

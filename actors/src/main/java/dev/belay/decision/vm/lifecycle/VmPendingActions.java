@@ -10,7 +10,6 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -21,6 +20,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
@@ -39,7 +39,8 @@ public final class VmPendingActions {
 
     /** Returns whether the VM is stopped or absent and needs no work until the next request. */
     public static boolean isIdle(VmState state) {
-        return (state instanceof Absent || state instanceof Stopped) && pendingActions(state).isEmpty();
+        return (state instanceof Absent || state instanceof Stopped)
+                && pendingActions(state).isEmpty();
     }
 
     public static List<VmAction> pendingActions(VmState state) {
@@ -59,6 +60,7 @@ public final class VmPendingActions {
      * Returns the pending actions without stale reservations. A reservation is stale if its server
      * has rebooted or rejoined since the replica was placed there. It would be released and
      * requested again in a loop until fencing is confirmed.
+     *
      * @param view evaluated only if there are pending actions
      */
     public static List<VmAction> pendingActions(VmState state, Supplier<ClusterView> view) {
@@ -74,13 +76,15 @@ public final class VmPendingActions {
                                 || replicas(state)
                                         .filter(runRight -> runRight.server().equals(server))
                                         .filter(runRight -> runRight.epoch().equals(epoch))
-                                        .noneMatch(runRight -> isIncarnationSuperseded(runRight, view)))
+                                        .noneMatch(runRight ->
+                                                isIncarnationSuperseded(runRight, view)))
                 .toList();
     }
 
     private static Stream<RunRight> replicas(VmState state) {
         return Stream.concat(
-                Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream()),
+                Stream.concat(
+                        RunRights.current(state).stream(), RunRights.secondary(state).stream()),
                 state instanceof Present s ? s.vm().mirror().stream() : Stream.empty());
     }
 
@@ -95,7 +99,8 @@ public final class VmPendingActions {
             case Absent _, Stopped _ -> List.of();
             case Waiting s ->
                     List.of(
-                            new VmAction.ScheduleBackOffEnd(VmPlacement.retryDelay(s.vm()), s.vm().epoch()),
+                            new VmAction.ScheduleBackOffEnd(
+                                    VmPlacement.retryDelay(s.vm()), s.vm().epoch()),
                             new VmAction.SchedulePriorityTimeout(
                                     s.vm().spec().after().isEmpty()
                                             ? VmPriority.YIELD_TIMEOUT
@@ -138,7 +143,8 @@ public final class VmPendingActions {
                 actions.add(renewReservation(s.vm(), s.primary()));
                 actions.add(
                         VmActions.reserve(
-                                s.secondary(), PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
+                                s.secondary(),
+                                PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
                 // A mirror sync copies only disks, so ISOs may still change. The other kinds of
                 // sync transfer the guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {
@@ -166,7 +172,8 @@ public final class VmPendingActions {
                                 PairEligibility.secondaryMiB(s.vm().spec(), PairPurpose.LOCKSTEP)));
                 if (s.vm().secondarySearch().failures() > 0) {
                     actions.add(
-                            new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, s.secondary().epoch()));
+                            new VmAction.ScheduleStabilized(
+                                    VmRecovery.STABLE_RUN_TIME, s.secondary().epoch()));
                 }
                 yield actions;
             }
@@ -199,7 +206,8 @@ public final class VmPendingActions {
         actions.add(renewReservation(vm, runRight));
         actions.addAll(isoActions(vm, runRight));
         if (vm.failures() > 0) {
-            actions.add(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, runRight.epoch()));
+            actions.add(
+                    new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, runRight.epoch()));
         }
         return actions;
     }

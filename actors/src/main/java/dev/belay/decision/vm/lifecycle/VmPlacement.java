@@ -30,16 +30,19 @@ final class VmPlacement {
      *
      * @param priorRefusals servers that have refused and are skipped for now
      */
-    static VmDecisionBuilder advance(VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals) {
+    static VmDecisionBuilder advance(
+            VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals) {
         return advance(builder, priorRefusals, false);
     }
 
     /**
      * Takes the next step toward the desired state.
+     *
      * @param stopYielding true if the VM no longer waits for its dependencies or leaves memory for
-     * higher-priority VMs
+     *     higher-priority VMs
      */
-    static VmDecisionBuilder advance(VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
+    static VmDecisionBuilder advance(
+            VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
         var vm = builder.vm();
         if (vm.deleting() || vm.desired() == DesiredState.STOPPED) {
             return finishStop(builder);
@@ -53,7 +56,9 @@ final class VmPlacement {
         }
         var candidate =
                 ServerEligibility.rankServers(vm.spec(), view)
-                        .filter(serverView -> refusal(vm, view, serverView, priorRefusals, stopYielding).isEmpty())
+                        .filter(serverView ->
+                                refusal(vm, view, serverView, priorRefusals, stopYielding)
+                                        .isEmpty())
                         .findFirst()
                         .or(() -> quarantinedFallback(vm, view, priorRefusals, stopYielding));
         if (candidate.isPresent()) {
@@ -62,12 +67,14 @@ final class VmPlacement {
                             "selected %s to run the VM%s"
                                     .formatted(server, selectionCaveat(vm.spec(), candidate.get())))
                     .add(new VmEvent.PlacementTried(builder.context().at(), server, priorRefusals))
-                    .addAction(new VmAction.Reserve(server, vm.epoch().next(), vm.spec().memoryMiB()));
+                    .addAction(
+                            new VmAction.Reserve(server, vm.epoch().next(), vm.spec().memoryMiB()));
         }
         var refusals =
                 view.servers().stream()
                         .sorted(Comparator.comparing(server -> server.name().value()))
-                        .flatMap(server -> refusal(vm, view, server, priorRefusals, stopYielding).stream())
+                        .flatMap(server ->
+                                refusal(vm, view, server, priorRefusals, stopYielding).stream())
                         .toList();
         boolean isAlreadyRecorded =
                 builder.state() instanceof Waiting waiting && waiting.refusals().equals(refusals);
@@ -105,7 +112,14 @@ final class VmPlacement {
                 ? Optional.empty()
                 : ServerEligibility.rankServers(vm.spec(), view)
                         .filter(ServerView::quarantined)
-                        .filter(serverView -> refusal(vm, view, serverView.withoutQuarantine(), priorRefusals, stopYielding).isEmpty())
+                        .filter(serverView ->
+                                refusal(
+                                                vm,
+                                                view,
+                                                serverView.withoutQuarantine(),
+                                                priorRefusals,
+                                                stopYielding)
+                                        .isEmpty())
                         .findFirst();
     }
 
@@ -143,7 +157,9 @@ final class VmPlacement {
         revert.ifPresent(_ -> builder.add(new VmEvent.VmReverted(context.at())));
         return revert.filter(Vm.Revert::start).isPresent()
                 ? advance(
-                        builder.add(new VmEvent.DesiredStateChanged(context.at(), DesiredState.RUNNING, false)),
+                        builder.add(
+                                new VmEvent.DesiredStateChanged(
+                                        context.at(), DesiredState.RUNNING, false)),
                         List.of())
                 : builder;
     }
@@ -167,9 +183,14 @@ final class VmPlacement {
     }
 
     private static Optional<PlacementRefusal> refusal(
-            Vm vm, ClusterView view, ServerView server, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
+            Vm vm,
+            ClusterView view,
+            ServerView server,
+            List<PlacementRefusal> priorRefusals,
+            boolean stopYielding) {
         return ServerEligibility.outdatedDisksRefusal(vm, server)
-                .or(() -> ServerEligibility.refusal(vm, vm.spec().memoryMiB(), server, priorRefusals))
+                .or(() ->
+                        ServerEligibility.refusal(vm, vm.spec().memoryMiB(), server, priorRefusals))
                 .or(() -> ServerEligibility.disarmedRefusal(vm, view, server.name()))
                 .or(() ->
                         VmPriority.priorityRefusal(

@@ -9,8 +9,8 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.VmInput.Timing;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
@@ -47,8 +47,10 @@ public final class VmRecovery {
             case VmInput.ServerLost(var server, var incarnation, var evidence)
                     when RunRights.isHeldBy(runRight, server, incarnation) ->
                     onServerLost(new VmDecisionBuilder(context, state), runRight, evidence).build();
-            case VmInput.FenceProved fenceProved when RunRights.proofCovers(fenceProved, runRight) -> {
-                var builder = onServerLost(new VmDecisionBuilder(context, state), runRight, List.of());
+            case VmInput.FenceProved fenceProved
+                    when RunRights.proofCovers(fenceProved, runRight) -> {
+                var builder =
+                        onServerLost(new VmDecisionBuilder(context, state), runRight, List.of());
                 yield (RunRights.mayOutliveLease(state.vm(), fenceProved.proof())
                                 ? builder
                                 : onFenceProved(builder, runRight, fenceProved.proof()))
@@ -58,7 +60,8 @@ public final class VmRecovery {
         };
     }
 
-    static VmDecisionBuilder onStarted(VmDecisionBuilder builder, RunRight runRight, String detail, List<Timing> timings) {
+    static VmDecisionBuilder onStarted(
+            VmDecisionBuilder builder, RunRight runRight, String detail, List<Timing> timings) {
         var context = builder.context();
         recordTimings(builder, runRight, timings);
         builder.addReportStep("VM running on %s (%s)".formatted(runRight.server(), detail))
@@ -68,7 +71,8 @@ public final class VmRecovery {
                 .ifPresent(failover ->
                         builder.add(
                                 new VmEvent.FailoverEnded(
-                                        context.at(), failover.completedOn(runRight.server(), context.at()))));
+                                        context.at(),
+                                        failover.completedOn(runRight.server(), context.at()))));
         if (builder.vm().failures() > 0) {
             builder.addAction(new VmAction.ScheduleStabilized(STABLE_RUN_TIME, runRight.epoch()));
         }
@@ -80,17 +84,23 @@ public final class VmRecovery {
      * reports only durations. Its steps ran sequentially, so their timestamps are calculated
      * backward from the current time.
      */
-    static VmDecisionBuilder recordTimings(VmDecisionBuilder builder, RunRight runRight, List<Timing> timings) {
-        var at = builder.context().at().minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
+    static VmDecisionBuilder recordTimings(
+            VmDecisionBuilder builder, RunRight runRight, List<Timing> timings) {
+        var at =
+                builder.context()
+                        .at()
+                        .minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
         var reportSteps = new ArrayList<>(builder.context().timedSteps());
         for (var timing : timings) {
             at = at.plusMillis(timing.tookMs());
-            reportSteps.add(new Step(at, runRight.server().value(), timing.step(), timing.tookMs()));
+            reportSteps.add(
+                    new Step(at, runRight.server().value(), timing.step(), timing.tookMs()));
         }
         return builder.addReportSteps(reportSteps);
     }
 
-    static VmDecisionBuilder onStartFailed(VmDecisionBuilder builder, VmInput.ReplicaStartFailed failure) {
+    static VmDecisionBuilder onStartFailed(
+            VmDecisionBuilder builder, VmInput.ReplicaStartFailed failure) {
         var runRight = failure.runRight();
         var reason = failure.reason();
         builder.addReportStep("failed to start on " + runRight.server() + ": " + reason)
@@ -102,7 +112,11 @@ public final class VmRecovery {
     }
 
     private static VmEvent terminationEvent(
-            VmDecisionBuilder builder, RunRight runRight, String reason, boolean failed, boolean neverRan) {
+            VmDecisionBuilder builder,
+            RunRight runRight,
+            String reason,
+            boolean failed,
+            boolean neverRan) {
         var at = builder.context().at();
         return neverRan
                 ? new VmEvent.StartFailed(at, runRight, reason, failed)
@@ -113,7 +127,8 @@ public final class VmRecovery {
      * Handles a replica's exit. No fencing is needed, because the replica's own server has reported
      * the exit.
      */
-    static VmDecisionBuilder onReplicaExited(VmDecisionBuilder builder, RunRight runRight, Cause cause, String detail) {
+    static VmDecisionBuilder onReplicaExited(
+            VmDecisionBuilder builder, RunRight runRight, Cause cause, String detail) {
         var context = builder.context();
         if (cause == Cause.POWERED_OFF) {
             VmGuest.applyPowerOffPolicy(builder, runRight);
@@ -135,38 +150,56 @@ public final class VmRecovery {
                         isFailure(cause, builder.vm().shouldRun())));
         endMirror(builder, runRight, "the VM has stopped");
         if (builder.vm().desired() == DesiredState.STOPPED || builder.vm().deleting()) {
-            return VmPlacement.finishStop(builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
+            return VmPlacement.finishStop(
+                    builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
         }
-        return builder.vm().failures() <= 1 ? restartInPlace(builder, runRight) : backOff(builder, runRight);
+        return builder.vm().failures() <= 1
+                ? restartInPlace(builder, runRight)
+                : backOff(builder, runRight);
     }
 
     /** Kills a replica that is alive but unusable, so that the VM can restart. */
-    static VmDecisionBuilder killForRestart(VmDecisionBuilder builder, RunRight runRight, String reason, boolean useOtherServer) {
+    static VmDecisionBuilder killForRestart(
+            VmDecisionBuilder builder, RunRight runRight, String reason, boolean useOtherServer) {
         var context = builder.context();
         beginFailover(builder, runRight, reason, false);
-        return builder.addReportSteps(List.of(new Step(context.at(), runRight.server().value(), reason, -1)))
+        return builder.addReportSteps(
+                        List.of(new Step(context.at(), runRight.server().value(), reason, -1)))
                 .add(new VmEvent.StopBegan(context.at(), runRight, true, useOtherServer, reason))
                 .addAction(new VmAction.StopReplica(runRight, true));
     }
 
     /** Shuts the guest down gracefully, so that the VM can restart on another server. */
-    static VmDecisionBuilder restartElsewhere(VmDecisionBuilder builder, RunRight runRight, String reason) {
+    static VmDecisionBuilder restartElsewhere(
+            VmDecisionBuilder builder, RunRight runRight, String reason) {
         beginPlannedFailover(builder, runRight, reason);
-        return builder.add(new VmEvent.StopBegan(builder.context().at(), runRight, false, true, reason))
+        return builder.add(
+                        new VmEvent.StopBegan(
+                                builder.context().at(), runRight, false, true, reason))
                 .addAction(new VmAction.StopReplica(runRight, false));
     }
 
-    static VmDecisionBuilder onStopped(VmDecisionBuilder builder, Stopping stopping, String detail, boolean neverRan) {
+    static VmDecisionBuilder onStopped(
+            VmDecisionBuilder builder, Stopping stopping, String detail, boolean neverRan) {
         var runRight = stopping.runRight();
-        boolean shouldStayStopped = stopping.vm().desired() == DesiredState.STOPPED || stopping.vm().deleting();
+        boolean shouldStayStopped =
+                stopping.vm().desired() == DesiredState.STOPPED || stopping.vm().deleting();
         // Belay begins a failover before it stops a VM on its own initiative. If no failover is in
         // progress, a user requested the restart.
-        boolean isPlannedRestart = stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
+        boolean isPlannedRestart =
+                stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
         builder.addReportStep("stopped on " + runRight.server())
-                .add(terminationEvent(builder, runRight, detail, !shouldStayStopped && !isPlannedRestart, neverRan));
+                .add(
+                        terminationEvent(
+                                builder,
+                                runRight,
+                                detail,
+                                !shouldStayStopped && !isPlannedRestart,
+                                neverRan));
         endMirror(builder, runRight, "the VM has stopped");
         if (shouldStayStopped) {
-            return VmPlacement.finishStop(builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
+            return VmPlacement.finishStop(
+                    builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
         }
         if (isPlannedRestart) {
             return restartInPlace(builder, runRight);
@@ -174,28 +207,39 @@ public final class VmRecovery {
         if (stopping.restartElsewhere()) {
             return placeElsewhere(builder, runRight, "the VM's disk failed there");
         }
-        return builder.vm().failures() <= 1 ? restartInPlace(builder, runRight) : backOff(builder, runRight);
+        return builder.vm().failures() <= 1
+                ? restartInPlace(builder, runRight)
+                : backOff(builder, runRight);
     }
 
     /**
      * Begins a failover because the replica's server is being fenced. The VM may still be running
      * until the fencing is confirmed.
      */
-    static VmDecisionBuilder onServerLost(VmDecisionBuilder builder, RunRight runRight, List<Evidence> evidence) {
+    static VmDecisionBuilder onServerLost(
+            VmDecisionBuilder builder, RunRight runRight, List<Evidence> evidence) {
         beginFailover(builder, runRight, "server " + runRight.server() + " is down", true);
         lockOutLostServerFromMirror(builder);
         builder.addReportSteps(
                 evidence.stream()
-                        .map(observation -> new Step(observation.at(), observation.node(), observation.description(), -1))
+                        .map(observation ->
+                                new Step(
+                                        observation.at(),
+                                        observation.node(),
+                                        observation.description(),
+                                        -1))
                         .toList());
         return builder.addReportStep(
                         "fencing %s: it can no longer start VMs or renew its lease"
                                 .formatted(runRight.server()))
-                .addAction(new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
+                .addAction(
+                        new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
     }
 
-    static VmDecisionBuilder onFenceProved(VmDecisionBuilder builder, RunRight runRight, FencingProof proof) {
-        builder.addReportStep("fencing of %s confirmed: %s".formatted(runRight.server(), proof.detail()))
+    static VmDecisionBuilder onFenceProved(
+            VmDecisionBuilder builder, RunRight runRight, FencingProof proof) {
+        builder.addReportStep(
+                        "fencing of %s confirmed: %s".formatted(runRight.server(), proof.detail()))
                 .add(new VmEvent.LossProved(builder.context().at(), runRight, proof));
         endMirror(builder, runRight, "the VM has stopped");
         return VmPlacement.advance(builder, List.of());
@@ -216,9 +260,13 @@ public final class VmRecovery {
         boolean useOtherServer =
                 builder.vm().failures() > MAX_FAILURES_PER_SERVER
                         && ServerEligibility.bestServer(builder.vm(), view, List.of(refusal))
-                                .filter(to -> ServerEligibility.disarmedRefusal(builder.vm(), view, to).isEmpty())
+                                .filter(to ->
+                                        ServerEligibility.disarmedRefusal(builder.vm(), view, to)
+                                                .isEmpty())
                                 .isPresent();
-        return useOtherServer ? placeElsewhere(builder, lastRunRight, refusal.reason()) : restartInPlace(builder, lastRunRight);
+        return useOtherServer
+                ? placeElsewhere(builder, lastRunRight, refusal.reason())
+                : restartInPlace(builder, lastRunRight);
     }
 
     /**
@@ -226,7 +274,8 @@ public final class VmRecovery {
      * journal would reject a grant to this server, this server's disks are outdated, or this server
      * is being evacuated and another server has capacity.
      */
-    private static VmDecisionBuilder restartInPlace(VmDecisionBuilder builder, RunRight lastRunRight) {
+    private static VmDecisionBuilder restartInPlace(
+            VmDecisionBuilder builder, RunRight lastRunRight) {
         boolean isServerUnusable =
                 builder.context()
                         .view()
@@ -242,19 +291,26 @@ public final class VmRecovery {
         if (!ServerEligibility.hasUpToDateDisks(builder.vm(), lastRunRight.server())) {
             return placeElsewhere(builder, lastRunRight, "the VM's disk failed there");
         }
-        var reasonToLeave = EvacuationPolicy.reasonToRestartElsewhere(builder.vm(), lastRunRight, builder.context().view());
+        var reasonToLeave =
+                EvacuationPolicy.reasonToRestartElsewhere(
+                        builder.vm(), lastRunRight, builder.context().view());
         if (reasonToLeave.isPresent()) {
             return placeElsewhere(builder, lastRunRight, reasonToLeave.get());
         }
         return VmPlacement.grant(
                 builder,
                 new RunRight(
-                        lastRunRight.vm(), builder.vm().epoch().next(), lastRunRight.server(), lastRunRight.incarnation()));
+                        lastRunRight.vm(),
+                        builder.vm().epoch().next(),
+                        lastRunRight.server(),
+                        lastRunRight.incarnation()));
     }
 
-    private static VmDecisionBuilder placeElsewhere(VmDecisionBuilder builder, RunRight lastRunRight, String reason) {
+    private static VmDecisionBuilder placeElsewhere(
+            VmDecisionBuilder builder, RunRight lastRunRight, String reason) {
         return VmPlacement.advance(
-                builder.addAction(new VmAction.Release(lastRunRight.server(), lastRunRight.epoch())),
+                builder.addAction(
+                        new VmAction.Release(lastRunRight.server(), lastRunRight.epoch())),
                 ServerEligibility.withRefusal(List.of(), lastRunRight.server(), reason));
     }
 
@@ -262,20 +318,24 @@ public final class VmRecovery {
         var delay =
                 Duration.ofSeconds(
                         Math.min(30, 1L << Math.min(5, Math.max(0, builder.vm().failures() - 2))));
-        return builder.addReportStep("waiting %d s before the next attempt".formatted(delay.toSeconds()))
+        return builder.addReportStep(
+                        "waiting %d s before the next attempt".formatted(delay.toSeconds()))
                 .add(new VmEvent.BackOffBegan(builder.context().at(), lastRunRight, delay))
                 .addAction(new VmAction.ScheduleBackOffEnd(delay, lastRunRight.epoch()));
     }
 
     /** Begins a failover report, or continues the report of the failover in progress. */
-    static void beginFailover(VmDecisionBuilder builder, RunRight runRight, String cause, boolean fencing) {
+    static void beginFailover(
+            VmDecisionBuilder builder, RunRight runRight, String cause, boolean fencing) {
         var activeFailover = builder.vm().failover().filter(failover -> !failover.isPlanned());
         if (activeFailover.isPresent() && !fencing) {
             builder.addReportStep(cause);
             return;
         }
         int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
-        builder.add(new VmEvent.FailoverBegan(builder.context().at(), number, cause, runRight, fencing));
+        builder.add(
+                new VmEvent.FailoverBegan(
+                        builder.context().at(), number, cause, runRight, fencing));
     }
 
     /**
@@ -287,7 +347,9 @@ public final class VmRecovery {
             builder.addReportStep(reason);
             return;
         }
-        builder.add(new VmEvent.FailoverBegan(builder.context().at(), Failover.PLANNED, reason, runRight, false));
+        builder.add(
+                new VmEvent.FailoverBegan(
+                        builder.context().at(), Failover.PLANNED, reason, runRight, false));
     }
 
     static String describe(Cause cause, String detail) {
@@ -312,11 +374,14 @@ public final class VmRecovery {
      * Terminates the mirror of a VM that has stopped. No more writes are acknowledged, so both disk
      * copies stay up to date (safety.md 20).
      */
-    private static VmDecisionBuilder endMirror(VmDecisionBuilder builder, RunRight primary, String reason) {
+    private static VmDecisionBuilder endMirror(
+            VmDecisionBuilder builder, RunRight primary, String reason) {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.add(new VmEvent.MirrorEnded(builder.context().at(), primary, mirror, reason))
+                        builder.add(
+                                        new VmEvent.MirrorEnded(
+                                                builder.context().at(), primary, mirror, reason))
                                 .addAction(new VmAction.StopReplica(mirror, true))
                                 .addAction(new VmAction.Release(mirror.server(), mirror.epoch())))
                 .orElse(builder);
@@ -327,7 +392,9 @@ public final class VmRecovery {
      * to both disk copies (safety.md 19).
      */
     private static VmDecisionBuilder lockOutLostServerFromMirror(VmDecisionBuilder builder) {
-        builder.vm().mirror().ifPresent(mirror -> builder.addAction(new VmAction.StopReplica(mirror, true)));
+        builder.vm()
+                .mirror()
+                .ifPresent(mirror -> builder.addAction(new VmAction.StopReplica(mirror, true)));
         return builder;
     }
 }

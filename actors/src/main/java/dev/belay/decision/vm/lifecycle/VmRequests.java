@@ -8,7 +8,6 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -19,10 +18,11 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.DesiredState;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.CdromSpec;
 import java.util.List;
 import java.util.Optional;
 
@@ -30,7 +30,8 @@ import java.util.Optional;
 final class VmRequests {
     private VmRequests() {}
 
-    static Decision<VmEvent, VmAction> decide(Present state, VmDecisionContext context, VmInput.Request request) {
+    static Decision<VmEvent, VmAction> decide(
+            Present state, VmDecisionContext context, VmInput.Request request) {
         var name = state.vm().spec().name();
         return switch (request) {
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
@@ -42,25 +43,33 @@ final class VmRequests {
                     when state.vm()
                             .intent()
                             .revert()
-                            .filter(pendingRevert -> pendingRevert.spec().disks().equals(spec.disks()))
+                            .filter(pendingRevert ->
+                                    pendingRevert.spec().disks().equals(spec.disks()))
                             .isPresent() ->
                     VmDecisionBuilder.ignored("revert already requested");
             // These requests would cancel the pending rollback of the disks, or be overwritten by
             // it.
-            case VmInput.Start _, VmInput.ChangeSpec _, VmInput.SetProtectionLevel _, VmInput.Revert _
+            case VmInput.Start _,
+                    VmInput.ChangeSpec _,
+                    VmInput.SetProtectionLevel _,
+                    VmInput.Revert _
                     when state.vm().intent().revert().isPresent() ->
                     new Rejected<>(
                             Reason.CONFLICT,
                             "VM '%s' is being reverted. Wait until it has stopped".formatted(name));
-            case VmInput.Revert revert -> revert(state, new VmDecisionBuilder(context, state), revert);
-            case VmInput.UndoRevert undo -> RevertUndo.decide(state, new VmDecisionBuilder(context, state), undo);
-            case VmInput.ChangeSpec change -> VmChanges.change(state, new VmDecisionBuilder(context, state), change);
+            case VmInput.Revert revert ->
+                    revert(state, new VmDecisionBuilder(context, state), revert);
+            case VmInput.UndoRevert undo ->
+                    RevertUndo.decide(state, new VmDecisionBuilder(context, state), undo);
+            case VmInput.ChangeSpec change ->
+                    VmChanges.change(state, new VmDecisionBuilder(context, state), change);
             case VmInput.Start _ when state.vm().deleting() ->
                     new Rejected<>(Reason.CONFLICT, "VM '%s' is being deleted".formatted(name));
             case VmInput.Start _ when state.vm().desired() == DesiredState.RUNNING ->
                     VmDecisionBuilder.ignored("start already requested");
             case VmInput.Start _ -> start(new VmDecisionBuilder(context, state));
-            case VmInput.StartFromCd(var drive) -> startFromCd(new VmDecisionBuilder(context, state), drive);
+            case VmInput.StartFromCd(var drive) ->
+                    startFromCd(new VmDecisionBuilder(context, state), drive);
             case VmInput.Stop(var kill) -> stop(state, new VmDecisionBuilder(context, state), kill);
             case VmInput.SetProtectionLevel(var level) ->
                     VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
@@ -72,17 +81,24 @@ final class VmRequests {
                             Reason.CONFLICT,
                             "VM '%s' is not stopped. Stop it first, or force the deletion with --force"
                                     .formatted(name));
-            case VmInput.Delete _ -> beginStop(state, recordStopRequest(new VmDecisionBuilder(context, state), true), true);
+            case VmInput.Delete _ ->
+                    beginStop(
+                            state,
+                            recordStopRequest(new VmDecisionBuilder(context, state), true),
+                            true);
         };
     }
 
     private static Decision<VmEvent, VmAction> start(VmDecisionBuilder builder) {
         boolean wasStopped = builder.state() instanceof Stopped;
-        builder.add(new VmEvent.DesiredStateChanged(builder.context().at(), DesiredState.RUNNING, false));
+        builder.add(
+                new VmEvent.DesiredStateChanged(
+                        builder.context().at(), DesiredState.RUNNING, false));
         return (wasStopped ? VmPlacement.advance(builder, List.of()) : builder).build();
     }
 
-    private static Decision<VmEvent, VmAction> startFromCd(VmDecisionBuilder builder, String drive) {
+    private static Decision<VmEvent, VmAction> startFromCd(
+            VmDecisionBuilder builder, String drive) {
         var spec = builder.vm().spec();
         var bootOnceSpec = spec.withBootOnce(Optional.of(drive));
         if (bootOnceSpec.equals(spec) && builder.vm().shouldRun()) {
@@ -110,7 +126,9 @@ final class VmRequests {
                             .formatted(
                                     spec.name(),
                                     drive,
-                                    drivesWithIso.isEmpty() ? "none" : String.join(", ", drivesWithIso)));
+                                    drivesWithIso.isEmpty()
+                                            ? "none"
+                                            : String.join(", ", drivesWithIso)));
         }
         if (!(builder.state() instanceof Stopped)) {
             return new Rejected<>(
@@ -121,7 +139,8 @@ final class VmRequests {
         return start(builder.add(new VmEvent.SpecChanged(builder.context().at(), bootOnceSpec)));
     }
 
-    private static Decision<VmEvent, VmAction> stop(Present state, VmDecisionBuilder builder, boolean kill) {
+    private static Decision<VmEvent, VmAction> stop(
+            Present state, VmDecisionBuilder builder, boolean kill) {
         var revertWithRestart = state.vm().intent().revert().filter(Vm.Revert::start);
         if (revertWithRestart.isPresent()) {
             return builder.add(
@@ -156,7 +175,9 @@ final class VmRequests {
             return rejection.get();
         }
         recordStopRequest(builder, false)
-                .add(new VmEvent.RevertRequested(builder.context().at(), revert.spec(), vm.shouldRun()));
+                .add(
+                        new VmEvent.RevertRequested(
+                                builder.context().at(), revert.spec(), vm.shouldRun()));
         return beginStop(state, builder, true);
     }
 
@@ -171,10 +192,13 @@ final class VmRequests {
         var vm = builder.vm();
         return vm.desired() == DesiredState.STOPPED && vm.deleting() == delete
                 ? builder
-                : builder.add(new VmEvent.DesiredStateChanged(builder.context().at(), DesiredState.STOPPED, delete));
+                : builder.add(
+                        new VmEvent.DesiredStateChanged(
+                                builder.context().at(), DesiredState.STOPPED, delete));
     }
 
-    static Decision<VmEvent, VmAction> beginStop(Present state, VmDecisionBuilder builder, boolean kill) {
+    static Decision<VmEvent, VmAction> beginStop(
+            Present state, VmDecisionBuilder builder, boolean kill) {
         if (!kill && DiskJobs.mustDeferChanges(builder)) {
             return builder.build();
         }
@@ -190,13 +214,15 @@ final class VmRequests {
                     VmPlacement.finishStop(
                                     builder.addAction(
                                             new VmAction.Release(
-                                                    s.lastRunRight().server(), s.lastRunRight().epoch())))
+                                                    s.lastRunRight().server(),
+                                                    s.lastRunRight().epoch())))
                             .build();
             case Starting s -> stopReplica(builder, s.runRight(), kill);
             case Running s -> stopReplica(builder, s.runRight(), kill);
             case Pairing s ->
                     stopReplica(
-                            builder.addAction(new VmAction.Release(s.candidate(), s.vm().epoch().next())),
+                            builder.addAction(
+                                    new VmAction.Release(s.candidate(), s.vm().epoch().next())),
                             s.runRight(),
                             kill);
             case Syncing s when kill ->
@@ -205,7 +231,8 @@ final class VmRequests {
                             s.primary(),
                             true);
             // The graceful shutdown begins once the primary is standalone again.
-            case Syncing s -> VmPairing.abortSync(builder, s, "requested by the user", false).build();
+            case Syncing s ->
+                    VmPairing.abortSync(builder, s, "requested by the user", false).build();
             case Lockstep s ->
                     (kill ? VmSolo.killBoth(builder, s) : VmSolo.leaveLockstep(builder, s)).build();
             case GoingSolo s when kill -> stopReplica(builder, s.winner(), true);

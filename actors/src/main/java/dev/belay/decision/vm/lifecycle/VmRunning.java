@@ -19,7 +19,8 @@ import dev.belay.model.RunRight;
 final class VmRunning {
     private VmRunning() {}
 
-    static Decision<VmEvent, VmAction> whenRunning(Running state, VmDecisionContext context, VmInput input) {
+    static Decision<VmEvent, VmAction> whenRunning(
+            Running state, VmDecisionContext context, VmInput input) {
         return VmMirror.whenMirrored(state, context, input)
                 .orElseGet(() -> whenRunningAlone(state, context, input));
     }
@@ -29,14 +30,22 @@ final class VmRunning {
         return switch (input) {
             case VmInput.ReplicaGone(var runRight, var cause, var detail)
                     when runRight.equals(state.runRight()) ->
-                    VmRecovery.onReplicaExited(new VmDecisionBuilder(context, state), runRight, cause, detail).build();
+                    VmRecovery.onReplicaExited(
+                                    new VmDecisionBuilder(context, state), runRight, cause, detail)
+                            .build();
             case VmInput.GuestPanicked(var runRight) when runRight.equals(state.runRight()) ->
                     VmRecovery.killForRestart(
-                                    new VmDecisionBuilder(context, state), runRight, "guest kernel panic", false)
+                                    new VmDecisionBuilder(context, state),
+                                    runRight,
+                                    "guest kernel panic",
+                                    false)
                             .build();
-            case VmInput.LockstepGuestPoweredOff(var runRight) when runRight.equals(state.runRight()) ->
-                    VmGuest.terminateAfterPowerOff(new VmDecisionBuilder(context, state), runRight).build();
-            case VmInput.DiskFailed(var runRight, var disk, var reason) when runRight.equals(state.runRight()) ->
+            case VmInput.LockstepGuestPoweredOff(var runRight)
+                    when runRight.equals(state.runRight()) ->
+                    VmGuest.terminateAfterPowerOff(new VmDecisionBuilder(context, state), runRight)
+                            .build();
+            case VmInput.DiskFailed(var runRight, var disk, var reason)
+                    when runRight.equals(state.runRight()) ->
                     VmRecovery.killForRestart(
                                     new VmDecisionBuilder(context, state),
                                     runRight,
@@ -45,14 +54,19 @@ final class VmRunning {
                             .build();
             case VmInput.Stabilized(var epoch)
                     when epoch.equals(state.runRight().epoch()) && state.vm().failures() > 0 ->
-                    new VmDecisionBuilder(context, state).add(new VmEvent.VmStabilized(context.at(), epoch)).build();
+                    new VmDecisionBuilder(context, state)
+                            .add(new VmEvent.VmStabilized(context.at(), epoch))
+                            .build();
             case VmInput.DisksGrown report -> DiskGrowth.onDisksGrown(state, context, report);
             case VmInput.Tick _ -> onTick(state, context);
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
-                    SecondServerSearch.retry(new VmDecisionBuilder(context, state), state.runRight()).build();
+                    SecondServerSearch.retry(
+                                    new VmDecisionBuilder(context, state), state.runRight())
+                            .build();
             // The pairing with a second server was already abandoned, but the VM's server has not
             // received that decision yet.
-            case VmInput.SyncCompleted(var primary, var secondary, _) when primary.equals(state.runRight()) ->
+            case VmInput.SyncCompleted(var primary, var secondary, _)
+                    when primary.equals(state.runRight()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.GoSolo(primary, secondary));
             case VmInput.PeerLost(var claimant, var peer, _)
                     when claimant.equals(state.runRight()) ->
@@ -68,13 +82,17 @@ final class VmRunning {
             return VmMigration.cancel(builder).build();
         }
         if (shouldRestartElsewhere(state, context.view()) && !DiskJobs.mustDeferChanges(builder)) {
-            return VmRecovery.restartElsewhere(builder, state.runRight(), EvacuationPolicy.departureReason(state.runRight()))
+            return VmRecovery.restartElsewhere(
+                            builder,
+                            state.runRight(),
+                            EvacuationPolicy.departureReason(state.runRight()))
                     .build();
         }
         // The VM no longer needs to leave its server. VmStabilized clears the record of its failed
         // migrations.
         return hasObsoleteMigrationFailures(state, context.view())
-                ? builder.add(new VmEvent.VmStabilized(context.at(), state.runRight().epoch())).build()
+                ? builder.add(new VmEvent.VmStabilized(context.at(), state.runRight().epoch()))
+                        .build()
                 : SecondServerSearch.advance(builder).build();
     }
 

@@ -7,9 +7,9 @@ import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -27,7 +27,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Splits a lockstep pair. One replica, the winner, continues alone ("solo"), and the loser is terminated.
+ * Splits a lockstep pair. One replica, the winner, continues alone ("solo"), and the loser is
+ * terminated.
  *
  * <pre>
  *  Lockstep  --a replica is lost, fails or is no longer needed--> GoingSolo
@@ -36,7 +37,10 @@ import java.util.Optional;
  *  GoingSolo --the winner's server is lost----------------------> FailingOver
  * </pre>
  *
- * <p>Invariant: the journal records the winner before either replica is notified. From then on, the loser's output never reaches clients, and only the winner's disks are up to date (safety.md 5, 7). The winner need not wait for the loser to terminate: a primary that loses its secondary blocks its output until instructed to continue, and a secondary's output is always blocked.
+ * <p>Invariant: the journal records the winner before either replica is notified. From then on, the
+ * loser's output never reaches clients, and only the winner's disks are up to date (safety.md 5,
+ * 7). The winner need not wait for the loser to terminate: a primary that loses its secondary
+ * blocks its output until instructed to continue, and a secondary's output is always blocked.
  */
 final class VmSolo {
     /**
@@ -49,10 +53,12 @@ final class VmSolo {
 
     // --- Choosing the winner ---
 
-    static Decision<VmEvent, VmAction> whenLockstep(Lockstep state, VmDecisionContext context, VmInput input) {
+    static Decision<VmEvent, VmAction> whenLockstep(
+            Lockstep state, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.PeerLost(var claimant, var peer, _)
-                    when isCurrentPair(state, claimant, peer) && shouldIgnoreClaim(state, context, claimant) ->
+                    when isCurrentPair(state, claimant, peer)
+                            && shouldIgnoreClaim(state, context, claimant) ->
                     VmDecisionBuilder.ignored(
                             "its own disk has failed, and %s may be healthy".formatted(peer));
             // A claim is a replica's request to continue alone. Its arrival proves that the
@@ -72,17 +78,26 @@ final class VmSolo {
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
                             && ServerEligibility.canGoSolo(context.view(), secondary) ->
-                    plannedFailover(state, context, secondary, handOverReason(state, context, userRequested)).build();
+                    plannedFailover(
+                                    state,
+                                    context,
+                                    secondary,
+                                    handOverReason(state, context, userRequested))
+                            .build();
             case VmInput.Stabilized(var epoch)
-                    when epoch.equals(state.secondary().epoch()) && state.vm().secondarySearch().failures() > 0 ->
-                    new VmDecisionBuilder(context, state).add(new VmEvent.VmStabilized(context.at(), epoch)).build();
+                    when epoch.equals(state.secondary().epoch())
+                            && state.vm().secondarySearch().failures() > 0 ->
+                    new VmDecisionBuilder(context, state)
+                            .add(new VmEvent.VmStabilized(context.at(), epoch))
+                            .build();
             case VmInput.Tick _ when DiskJobConflicts.mustDeferChanges(state, context.view()) ->
                     VmDecisionBuilder.ignored("a job is reading its disks");
             case VmInput.Tick _ when !state.vm().needsLockstep() || state.vm().isGrowing() ->
                     leaveLockstep(new VmDecisionBuilder(context, state), state).build();
             case VmInput.Tick _ -> evacuateIfNeeded(state, context);
             case VmInput.GuestPanicked(var runRight)
-                    when runRight.equals(state.primary()) && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    when runRight.equals(state.primary())
+                            && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
                     VmRecovery.killForRestart(
                                     makePrimaryWinner(context, state, "guest kernel panic"),
                                     runRight,
@@ -90,14 +105,20 @@ final class VmSolo {
                                     false)
                             .build();
             case VmInput.LockstepGuestPoweredOff(var runRight)
-                    when runRight.equals(state.primary()) && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
-                    VmGuest.terminateAfterPowerOff(makePrimaryWinner(context, state, VmEventHandler.POWERED_OFF_REASON), runRight).build();
+                    when runRight.equals(state.primary())
+                            && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    VmGuest.terminateAfterPowerOff(
+                                    makePrimaryWinner(
+                                            context, state, VmEventHandler.POWERED_OFF_REASON),
+                                    runRight)
+                            .build();
             case VmInput.ReplicaGone(var runRight, var cause, var detail)
                     when runRight.equals(state.primary())
                             && cause == VmInput.Cause.POWERED_OFF
                             && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
                     VmRecovery.onReplicaExited(
-                                    makePrimaryWinner(context, state, VmEventHandler.POWERED_OFF_REASON),
+                                    makePrimaryWinner(
+                                            context, state, VmEventHandler.POWERED_OFF_REASON),
                                     runRight,
                                     cause,
                                     detail)
@@ -108,7 +129,8 @@ final class VmSolo {
                     yield onPrimaryFailed(state, context, input, primaryFailure.get());
                 }
                 var secondaryFailure = failureReason(input, state.secondary());
-                yield secondaryFailure.isPresent() && ServerEligibility.canGoSolo(context.view(), state.primary())
+                yield secondaryFailure.isPresent()
+                                && ServerEligibility.canGoSolo(context.view(), state.primary())
                         ? failover(state, context, state.primary(), secondaryFailure.get()).build()
                         : VmDecisionBuilder.ignoredInput("running in lockstep", input);
             }
@@ -119,8 +141,10 @@ final class VmSolo {
      * Makes the primary the winner after its guest panicked or powered off. Failing over would not
      * help, because the secondary's guest does the same.
      */
-    private static VmDecisionBuilder makePrimaryWinner(VmDecisionContext context, Lockstep state, String reason) {
-        return recordWinner(new VmDecisionBuilder(context, state), state.primary(), state.secondary(), reason);
+    private static VmDecisionBuilder makePrimaryWinner(
+            VmDecisionContext context, Lockstep state, String reason) {
+        return recordWinner(
+                new VmDecisionBuilder(context, state), state.primary(), state.secondary(), reason);
     }
 
     /**
@@ -130,7 +154,8 @@ final class VmSolo {
      * secondary's repeated claim is accepted. A primary's claim is never ignored, because its
      * output may be blocked until the claim is granted.
      */
-    private static boolean shouldIgnoreClaim(Lockstep state, VmDecisionContext context, RunRight claimant) {
+    private static boolean shouldIgnoreClaim(
+            Lockstep state, VmDecisionContext context, RunRight claimant) {
         return claimant.equals(state.secondary())
                 && state.vm().spec().isMirrored()
                 && hasFailedDisk(claimant, context)
@@ -157,10 +182,12 @@ final class VmSolo {
             return failover(state, context, state.secondary(), reason).build();
         }
         boolean areBothServersLost =
-                RunRights.isServerLost(input, state.primary()) && !ServerEligibility.isIncarnationLive(context.view(), state.secondary());
+                RunRights.isServerLost(input, state.primary())
+                        && !ServerEligibility.isIncarnationLive(context.view(), state.secondary());
         if (!areBothServersLost) {
             return VmDecisionBuilder.ignored(
-                    "%s, and %s is not responding; will retry".formatted(reason, state.secondary()));
+                    "%s, and %s is not responding; will retry"
+                            .formatted(reason, state.secondary()));
         }
         // The secondary may still be running, but its output was never unblocked.
         var builder =
@@ -180,20 +207,23 @@ final class VmSolo {
     }
 
     /** Lets the winner continue alone after a failure, and opens a failover report. */
-    private static VmDecisionBuilder failover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+    private static VmDecisionBuilder failover(
+            Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginFailover(builder, state.primary(), reason, false);
         return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
     }
 
     /** Lets the winner continue alone without counting a failover, because nothing has failed. */
-    private static VmDecisionBuilder plannedFailover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+    private static VmDecisionBuilder plannedFailover(
+            Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
         return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
     }
 
-    static VmDecisionBuilder goSolo(VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
+    static VmDecisionBuilder goSolo(
+            VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
         return recordWinner(
                 builder.addReportStep(
                                 "selected %s to continue alone; the instance on %s is outdated"
@@ -204,12 +234,14 @@ final class VmSolo {
                 reason);
     }
 
-    private static VmDecisionBuilder recordWinner(VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
+    private static VmDecisionBuilder recordWinner(
+            VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
         return builder.add(new VmEvent.SoloGranted(builder.context().at(), winner, loser, reason))
                 .addAction(new VmAction.StopReplica(loser, true));
     }
 
-    private static Decision<VmEvent, VmAction> evacuateIfNeeded(Lockstep state, VmDecisionContext context) {
+    private static Decision<VmEvent, VmAction> evacuateIfNeeded(
+            Lockstep state, VmDecisionContext context) {
         return EvacuationPolicy.survivingReplica(state, context.view())
                 .filter(survivor -> ServerEligibility.canGoSolo(context.view(), survivor))
                 .map(survivor ->
@@ -219,13 +251,17 @@ final class VmSolo {
                                                 state,
                                                 context,
                                                 survivor,
-                                                EvacuationPolicy.departureReason(state.vm(), state.secondary(), context.view()))
+                                                EvacuationPolicy.departureReason(
+                                                        state.vm(),
+                                                        state.secondary(),
+                                                        context.view()))
                                         .build())
                 .orElseGet(() -> VmDecisionBuilder.ignored("running in lockstep"));
     }
 
     static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
-        return state instanceof Lockstep lockstep && ServerEligibility.canGoSolo(context.view(), lockstep.secondary())
+        return state instanceof Lockstep lockstep
+                        && ServerEligibility.canGoSolo(context.view(), lockstep.secondary())
                 ? handOver(lockstep, context, true)
                 : rejectSwitchover(state);
     }
@@ -242,23 +278,39 @@ final class VmSolo {
      * last checkpoint could hang at a later failover. No event is stored, so a failure during the
      * wait is handled normally.
      */
-    private static Decision<VmEvent, VmAction> handOver(Lockstep state, VmDecisionContext context, boolean userRequested) {
+    private static Decision<VmEvent, VmAction> handOver(
+            Lockstep state, VmDecisionContext context, boolean userRequested) {
         return ServerEligibility.canGoSolo(context.view(), state.primary())
                 ? new VmDecisionBuilder(context, state)
-                        .addAction(new VmAction.ForceCheckpoint(state.primary(), state.secondary(), userRequested))
+                        .addAction(
+                                new VmAction.ForceCheckpoint(
+                                        state.primary(), state.secondary(), userRequested))
                         .addAction(
                                 new VmAction.ScheduleHandOver(
-                                        CHECKPOINT_TIMEOUT, state.primary(), state.secondary(), userRequested))
+                                        CHECKPOINT_TIMEOUT,
+                                        state.primary(),
+                                        state.secondary(),
+                                        userRequested))
                         .build()
-                : plannedFailover(state, context, state.secondary(), handOverReason(state, context, userRequested)).build();
+                : plannedFailover(
+                                state,
+                                context,
+                                state.secondary(),
+                                handOverReason(state, context, userRequested))
+                        .build();
     }
 
-    private static String handOverReason(Lockstep state, VmDecisionContext context, boolean userRequested) {
-        return userRequested ? "switchover requested" : EvacuationPolicy.departureReason(state.vm(), state.primary(), context.view());
+    private static String handOverReason(
+            Lockstep state, VmDecisionContext context, boolean userRequested) {
+        return userRequested
+                ? "switchover requested"
+                : EvacuationPolicy.departureReason(state.vm(), state.primary(), context.view());
     }
 
     private static boolean shouldEvacuatePrimary(Lockstep state, VmDecisionContext context) {
-        return EvacuationPolicy.survivingReplica(state, context.view()).filter(state.secondary()::equals).isPresent();
+        return EvacuationPolicy.survivingReplica(state, context.view())
+                .filter(state.secondary()::equals)
+                .isPresent();
     }
 
     /**
@@ -268,7 +320,11 @@ final class VmSolo {
     static VmDecisionBuilder leaveLockstep(VmDecisionBuilder builder, Lockstep state) {
         return selectWinner(builder.context(), state)
                 .map(winner ->
-                        goSolo(builder, winner, loser(state, winner), "the secondary is no longer needed"))
+                        goSolo(
+                                builder,
+                                winner,
+                                loser(state, winner),
+                                "the secondary is no longer needed"))
                 .orElse(builder);
     }
 
@@ -281,10 +337,15 @@ final class VmSolo {
                 .orElse(builder);
     }
 
-    static VmDecisionBuilder stopReplica(VmDecisionBuilder builder, RunRight runRight, boolean kill) {
+    static VmDecisionBuilder stopReplica(
+            VmDecisionBuilder builder, RunRight runRight, boolean kill) {
         return builder.add(
                         new VmEvent.StopBegan(
-                                builder.context().at(), runRight, kill, false, "requested by the user"))
+                                builder.context().at(),
+                                runRight,
+                                kill,
+                                false,
+                                "requested by the user"))
                 .addAction(new VmAction.StopReplica(runRight, kill));
     }
 
@@ -292,7 +353,8 @@ final class VmSolo {
         return ServerEligibility.canGoSolo(context.view(), state.primary())
                 ? Optional.of(state.primary())
                 : Optional.of(state.secondary())
-                        .filter(secondary -> ServerEligibility.canGoSolo(context.view(), secondary));
+                        .filter(secondary ->
+                                ServerEligibility.canGoSolo(context.view(), secondary));
     }
 
     private static RunRight loser(Lockstep state, RunRight winner) {
@@ -301,7 +363,8 @@ final class VmSolo {
 
     // --- Continuing alone ---
 
-    static Decision<VmEvent, VmAction> whenGoingSolo(GoingSolo state, VmDecisionContext context, VmInput input) {
+    static Decision<VmEvent, VmAction> whenGoingSolo(
+            GoingSolo state, VmDecisionContext context, VmInput input) {
         var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
             case VmInput.SoloDone(var winner, var loser, var timings)
@@ -311,12 +374,18 @@ final class VmSolo {
                     when runRight.equals(state.winner()) ->
                     VmRecovery.onReplicaExited(builder, runRight, cause, detail).build();
             case VmInput.GuestPanicked(var runRight) when runRight.equals(state.winner()) ->
-                    VmRecovery.killForRestart(builder, runRight, "guest kernel panic", false).build();
-            case VmInput.LockstepGuestPoweredOff(var runRight) when runRight.equals(state.winner()) ->
+                    VmRecovery.killForRestart(builder, runRight, "guest kernel panic", false)
+                            .build();
+            case VmInput.LockstepGuestPoweredOff(var runRight)
+                    when runRight.equals(state.winner()) ->
                     VmGuest.terminateAfterPowerOff(builder, runRight).build();
-            case VmInput.DiskFailed(var runRight, var disk, var reason) when runRight.equals(state.winner()) ->
+            case VmInput.DiskFailed(var runRight, var disk, var reason)
+                    when runRight.equals(state.winner()) ->
                     VmRecovery.killForRestart(
-                                    builder, runRight, "disk %s failed: %s".formatted(disk, reason), true)
+                                    builder,
+                                    runRight,
+                                    "disk %s failed: %s".formatted(disk, reason),
+                                    true)
                             .build();
             default -> VmRecovery.handleServerLoss(state, state.winner(), context, input);
         };
@@ -331,7 +400,8 @@ final class VmSolo {
                 .ifPresent(failover ->
                         builder.add(
                                 new VmEvent.FailoverEnded(
-                                        context.at(), failover.completedOn(winner.server(), context.at()))));
+                                        context.at(),
+                                        failover.completedOn(winner.server(), context.at()))));
         return builder.vm().shouldRun() || DiskJobs.mustDeferChanges(builder)
                 ? SecondServerSearch.advance(builder)
                 : stopReplica(
@@ -347,7 +417,10 @@ final class VmSolo {
      * terminated.
      */
     static Decision<VmEvent, VmAction> recordTerminatedLosers(
-            Present oldState, VmDecisionContext context, VmInput input, Decision<VmEvent, VmAction> decision) {
+            Present oldState,
+            VmDecisionContext context,
+            VmInput input,
+            Decision<VmEvent, VmAction> decision) {
         var events =
                 decision instanceof Accepted<VmEvent, VmAction> accepted
                         ? accepted.events()
@@ -363,11 +436,14 @@ final class VmSolo {
                             .filter(runRight -> RunRights.provesTermination(input, runRight))
                             .findFirst();
             if (terminatedPeer.isPresent()) {
-                return new Accepted<>(List.of(), List.of(new VmAction.ScheduleVouchExpiry(terminatedPeer.get())));
+                return new Accepted<>(
+                        List.of(), List.of(new VmAction.ScheduleVouchExpiry(terminatedPeer.get())));
             }
         }
         var terminatedLosers =
-                newState.vm().terminatingReplicas().stream().filter(runRight -> isLoserTerminated(newState, input, runRight)).toList();
+                newState.vm().terminatingReplicas().stream()
+                        .filter(runRight -> isLoserTerminated(newState, input, runRight))
+                        .toList();
         if (terminatedLosers.isEmpty() || decision instanceof Decision.Rejected) {
             return decision;
         }
@@ -375,7 +451,9 @@ final class VmSolo {
             accepted.actions().forEach(builder::addAction);
         }
         for (var runRight : terminatedLosers) {
-            builder.add(new VmEvent.LoserEnded(context.at(), runRight, WireNames.of(input.getClass())))
+            builder.add(
+                            new VmEvent.LoserEnded(
+                                    context.at(), runRight, WireNames.of(input.getClass())))
                     .addAction(new VmAction.Release(runRight.server(), runRight.epoch()));
         }
         if (builder.state() instanceof Stopped stopped
@@ -414,15 +492,19 @@ final class VmSolo {
     /** Returns the reason if the input reports a failure of the given replica. */
     static Optional<String> failureReason(VmInput input, RunRight runRight) {
         return switch (input) {
-            case VmInput.ReplicaGone(var terminated, var cause, var detail) when terminated.equals(runRight) ->
+            case VmInput.ReplicaGone(var terminated, var cause, var detail)
+                    when terminated.equals(runRight) ->
                     Optional.of(VmRecovery.describe(cause, detail));
-            case VmInput.ReplicaStartFailed(var failed, var reason, _, _) when failed.equals(runRight) ->
+            case VmInput.ReplicaStartFailed(var failed, var reason, _, _)
+                    when failed.equals(runRight) ->
                     Optional.of(reason);
             case VmInput.GuestPanicked(var panicked) when panicked.equals(runRight) ->
                     Optional.of("guest kernel panic");
-            case VmInput.DiskFailed(var failed, var disk, var reason) when failed.equals(runRight) ->
+            case VmInput.DiskFailed(var failed, var disk, var reason)
+                    when failed.equals(runRight) ->
                     Optional.of("disk %s failed: %s".formatted(disk, reason));
-            case VmInput.ReplicaHung(var hung, var reason) when hung.equals(runRight) -> Optional.of(reason);
+            case VmInput.ReplicaHung(var hung, var reason) when hung.equals(runRight) ->
+                    Optional.of(reason);
             default ->
                     RunRights.isServerLost(input, runRight)
                             ? Optional.of("server " + runRight.server() + " is down")

@@ -12,7 +12,6 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -23,6 +22,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
@@ -30,7 +30,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The state machine of a VM, as a pure function from a state and an input to a decision. {@link VmPairing}, {@link VmSolo} and {@link VmMirror} handle the states that involve a second server.
+ * The state machine of a VM, as a pure function from a state and an input to a decision. {@link
+ * VmPairing}, {@link VmSolo} and {@link VmMirror} handle the states that involve a second server.
  *
  * <pre>
  *  Absent --Create--> Waiting --a server fits--> Placing --Reserved--> Starting --ReplicaStarted--> Running
@@ -43,15 +44,20 @@ import java.util.stream.Stream;
  *     +--Start  +------------------- Stop, GuestPanicked, DiskFailed ----------------------------------+
  * </pre>
  *
- * <p>A replica is the VM's process on one server, and a {@link RunRight} permits it to run. Invariant: a right to run is granted only when no older replica can still be running (safety.md 1, 13).
+ * <p>A replica is the VM's process on one server, and a {@link RunRight} permits it to run.
+ * Invariant: a right to run is granted only when no older replica can still be running (safety.md
+ * 1, 13).
  */
 public final class VmStateMachine {
     private VmStateMachine() {}
 
-    public static Decision<VmEvent, VmAction> decide(VmState state, VmDecisionContext context, VmInput input) {
+    public static Decision<VmEvent, VmAction> decide(
+            VmState state, VmDecisionContext context, VmInput input) {
         return switch (state) {
             case Absent s -> whenAbsent(s, context, input);
-            case Present s -> VmSolo.recordTerminatedLosers(s, context, input, whenPresent(s, context, input));
+            case Present s ->
+                    VmSolo.recordTerminatedLosers(
+                            s, context, input, whenPresent(s, context, input));
         };
     }
 
@@ -60,7 +66,8 @@ public final class VmStateMachine {
         return switch (state) {
             case Present s when input instanceof VmInput.Request request ->
                     VmRequests.decide(s, context, request);
-            case Present s when input instanceof VmInput.ReplicaSeen(var runRight) -> onReplicaSeen(s, runRight);
+            case Present s when input instanceof VmInput.ReplicaSeen(var runRight) ->
+                    onReplicaSeen(s, runRight);
             case Present s when input instanceof VmInput.DiskJobFinished(var job) ->
                     DiskJobs.end(s, context, job);
             case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
@@ -72,8 +79,11 @@ public final class VmStateMachine {
                             && !expectedReplicas(s).contains(runRight) ->
                     onReplicaSeen(s, runRight);
             // Release an unused reservation, or the server will keep reporting it.
-            case Present s when input instanceof VmInput.Reserved reserved && !needsReservation(s, reserved) ->
-                    VmDecisionBuilder.actionOnly(new VmAction.Release(reserved.server(), reserved.epoch()));
+            case Present s
+                    when input instanceof VmInput.Reserved reserved
+                            && !needsReservation(s, reserved) ->
+                    VmDecisionBuilder.actionOnly(
+                            new VmAction.Release(reserved.server(), reserved.epoch()));
             case Stopped _ -> VmDecisionBuilder.ignored("the VM is stopped");
             case Waiting s -> whenWaiting(s, context, input);
             case Placing s -> whenPlacing(s, context, input);
@@ -89,15 +99,18 @@ public final class VmStateMachine {
         };
     }
 
-    private static Decision<VmEvent, VmAction> whenAbsent(Absent state, VmDecisionContext context, VmInput input) {
+    private static Decision<VmEvent, VmAction> whenAbsent(
+            Absent state, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.Create request -> VmCreation.create(state, context, request);
             case VmInput.CreateWithDisks request -> VmCreation.create(state, context, request);
             case VmInput.Request _ -> new Rejected<>(Reason.NOT_FOUND, "No such VM");
             // This replica is a leftover: its server was unreachable when the VM was deleted.
-            case VmInput.ReplicaSeen(var runRight) when !runRight.epoch().isAfter(state.lastEpoch()) ->
+            case VmInput.ReplicaSeen(var runRight)
+                    when !runRight.epoch().isAfter(state.lastEpoch()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.StopReplica(runRight, true));
-            case VmInput.SecondaryReady(var runRight, _) when !runRight.epoch().isAfter(state.lastEpoch()) ->
+            case VmInput.SecondaryReady(var runRight, _)
+                    when !runRight.epoch().isAfter(state.lastEpoch()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.StopReplica(runRight, true));
             case VmInput.Reserved(var server, _, var epoch) ->
                     VmDecisionBuilder.actionOnly(new VmAction.Release(server, epoch));
@@ -142,7 +155,8 @@ public final class VmStateMachine {
                     case Placing s -> reserved.server().equals(s.candidate());
                     case Pairing s -> reserved.server().equals(s.candidate());
                     case BackingOff s ->
-                            RunRights.isHeldBy(s.lastRunRight(), reserved.server(), reserved.incarnation());
+                            RunRights.isHeldBy(
+                                    s.lastRunRight(), reserved.server(), reserved.incarnation());
                     case Stopped _,
                             Waiting _,
                             Starting _,
@@ -155,9 +169,12 @@ public final class VmStateMachine {
                             false;
                 };
         return isRequested
-                || Stream.concat(expectedReplicas(state).stream(), state.vm().terminatingReplicas().stream())
+                || Stream.concat(
+                                expectedReplicas(state).stream(),
+                                state.vm().terminatingReplicas().stream())
                         .anyMatch(runRight ->
-                                RunRights.isHeldBy(runRight, reserved.server(), reserved.incarnation()));
+                                RunRights.isHeldBy(
+                                        runRight, reserved.server(), reserved.incarnation()));
     }
 
     private static List<RunRight> expectedReplicas(VmState state) {
@@ -165,21 +182,28 @@ public final class VmStateMachine {
                 .toList();
     }
 
-    private static Decision<VmEvent, VmAction> whenWaiting(Waiting state, VmDecisionContext context, VmInput input) {
+    private static Decision<VmEvent, VmAction> whenWaiting(
+            Waiting state, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.Tick _ ->
-                    VmPlacement.advance(new VmDecisionBuilder(context, state), ServerEligibility.reportedRefusals(state.refusals()))
+                    VmPlacement.advance(
+                                    new VmDecisionBuilder(context, state),
+                                    ServerEligibility.reportedRefusals(state.refusals()))
                             .build();
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     VmPlacement.advance(new VmDecisionBuilder(context, state), List.of()).build();
             case VmInput.PriorityWaitElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
-                    VmPlacement.advance(new VmDecisionBuilder(context, state), ServerEligibility.reportedRefusals(state.refusals()), true)
+                    VmPlacement.advance(
+                                    new VmDecisionBuilder(context, state),
+                                    ServerEligibility.reportedRefusals(state.refusals()),
+                                    true)
                             .build();
             default -> VmDecisionBuilder.ignoredInput("waiting for a server", input);
         };
     }
 
-    private static Decision<VmEvent, VmAction> whenPlacing(Placing state, VmDecisionContext context, VmInput input) {
+    private static Decision<VmEvent, VmAction> whenPlacing(
+            Placing state, VmDecisionContext context, VmInput input) {
         var nextEpoch = state.vm().epoch().next();
         return switch (input) {
             case VmInput.Reserved(var server, var incarnation, var epoch)
@@ -191,12 +215,14 @@ public final class VmStateMachine {
                                                             + " reserved "
                                                             + state.vm().spec().memoryMiB()
                                                             + " MiB of memory"),
-                                    new RunRight(state.vm().spec().name(), epoch, server, incarnation))
+                                    new RunRight(
+                                            state.vm().spec().name(), epoch, server, incarnation))
                             .build();
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
                     VmPlacement.advance(
-                                    new VmDecisionBuilder(context, state), ServerEligibility.withRefusal(state.refusals(), server, reason))
+                                    new VmDecisionBuilder(context, state),
+                                    ServerEligibility.withRefusal(state.refusals(), server, reason))
                             .build();
             // Try other servers instead of waiting for an unavailable candidate.
             case VmInput.Tick _ ->
@@ -206,14 +232,20 @@ public final class VmStateMachine {
                                                     new VmDecisionBuilder(context, state)
                                                             .addAction(
                                                                     new VmAction.Release(
-                                                                            state.candidate(), nextEpoch)),
+                                                                            state.candidate(),
+                                                                            nextEpoch)),
                                                     ServerEligibility.withRefusal(
-                                                            state.refusals(), state.candidate(), reason))
+                                                            state.refusals(),
+                                                            state.candidate(),
+                                                            reason))
                                             .build())
                             .orElseGet(() ->
                                     VmDecisionBuilder.ignoredInput(
-                                            "waiting for " + state.candidate() + " to reply", input));
-            default -> VmDecisionBuilder.ignoredInput("waiting for " + state.candidate() + " to reply", input);
+                                            "waiting for " + state.candidate() + " to reply",
+                                            input));
+            default ->
+                    VmDecisionBuilder.ignoredInput(
+                            "waiting for " + state.candidate() + " to reply", input);
         };
     }
 
@@ -222,12 +254,21 @@ public final class VmStateMachine {
         return switch (input) {
             case VmInput.ReplicaStarted(var runRight, var detail, var timings)
                     when runRight.equals(state.runRight()) ->
-                    VmRecovery.onStarted(new VmDecisionBuilder(context, state), runRight, detail, timings).build();
-            case VmInput.ReplicaStartFailed failure when failure.runRight().equals(state.runRight()) ->
-                    VmRecovery.onStartFailed(new VmDecisionBuilder(context, state), failure).build();
+                    VmRecovery.onStarted(
+                                    new VmDecisionBuilder(context, state),
+                                    runRight,
+                                    detail,
+                                    timings)
+                            .build();
+            case VmInput.ReplicaStartFailed failure
+                    when failure.runRight().equals(state.runRight()) ->
+                    VmRecovery.onStartFailed(new VmDecisionBuilder(context, state), failure)
+                            .build();
             case VmInput.ReplicaGone(var runRight, var cause, var detail)
                     when runRight.equals(state.runRight()) ->
-                    VmRecovery.onReplicaExited(new VmDecisionBuilder(context, state), runRight, cause, detail).build();
+                    VmRecovery.onReplicaExited(
+                                    new VmDecisionBuilder(context, state), runRight, cause, detail)
+                            .build();
             default -> VmRecovery.handleServerLoss(state, state.runRight(), context, input);
         };
     }
@@ -235,11 +276,16 @@ public final class VmStateMachine {
     private static Decision<VmEvent, VmAction> whenStopping(
             Stopping state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.ReplicaGone(var runRight, _, var detail) when runRight.equals(state.runRight()) ->
-                    VmRecovery.onStopped(new VmDecisionBuilder(context, state), state, detail, false).build();
+            case VmInput.ReplicaGone(var runRight, _, var detail)
+                    when runRight.equals(state.runRight()) ->
+                    VmRecovery.onStopped(
+                                    new VmDecisionBuilder(context, state), state, detail, false)
+                            .build();
             case VmInput.ReplicaStartFailed(var runRight, var reason, _, var neverRan)
                     when runRight.equals(state.runRight()) ->
-                    VmRecovery.onStopped(new VmDecisionBuilder(context, state), state, reason, neverRan).build();
+                    VmRecovery.onStopped(
+                                    new VmDecisionBuilder(context, state), state, reason, neverRan)
+                            .build();
             default -> VmRecovery.handleServerLoss(state, state.runRight(), context, input);
         };
     }
@@ -252,8 +298,13 @@ public final class VmStateMachine {
                             && RunRights.mayOutliveLease(state.vm(), fenceProved.proof()) ->
                     VmDecisionBuilder.ignored(
                             "the lease expired, but the lockstep partner may be keeping the instance alive");
-            case VmInput.FenceProved fenceProved when RunRights.proofCovers(fenceProved, state.lostReplica()) ->
-                    VmRecovery.onFenceProved(new VmDecisionBuilder(context, state), state.lostReplica(), fenceProved.proof()).build();
+            case VmInput.FenceProved fenceProved
+                    when RunRights.proofCovers(fenceProved, state.lostReplica()) ->
+                    VmRecovery.onFenceProved(
+                                    new VmDecisionBuilder(context, state),
+                                    state.lostReplica(),
+                                    fenceProved.proof())
+                            .build();
             default ->
                     VmMirror.whenFailingOver(state, context, input)
                             .orElseGet(() ->
@@ -268,14 +319,17 @@ public final class VmStateMachine {
     private static Decision<VmEvent, VmAction> whenBackingOff(
             BackingOff state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.lastRunRight().epoch()) ->
-                    VmRecovery.retryAfterBackOff(new VmDecisionBuilder(context, state), state).build();
+            case VmInput.BackOffElapsed(var epoch)
+                    when epoch.equals(state.lastRunRight().epoch()) ->
+                    VmRecovery.retryAfterBackOff(new VmDecisionBuilder(context, state), state)
+                            .build();
             // No replica is running, so the VM can start elsewhere without waiting for the server
             // to be fenced.
             case VmInput.ServerLost(var server, var incarnation, _)
                     when RunRights.isHeldBy(state.lastRunRight(), server, incarnation) ->
                     VmPlacement.advance(new VmDecisionBuilder(context, state), List.of()).build();
-            case VmInput.FenceProved fenceProved when RunRights.proofCovers(fenceProved, state.lastRunRight()) ->
+            case VmInput.FenceProved fenceProved
+                    when RunRights.proofCovers(fenceProved, state.lastRunRight()) ->
                     VmPlacement.advance(new VmDecisionBuilder(context, state), List.of()).build();
             default -> VmDecisionBuilder.ignoredInput("waiting to retry", input);
         };

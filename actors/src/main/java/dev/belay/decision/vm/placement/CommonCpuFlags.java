@@ -24,6 +24,7 @@ public final class CommonCpuFlags {
 
     /**
      * Creates the chooser for a VM.
+     *
      * @param servers each eligible server's report, or empty if it has not reported
      */
     public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> servers) {
@@ -46,9 +47,11 @@ public final class CommonCpuFlags {
                 CpuFlags.HYPER_V.stream()
                         .filter(_ -> spec.guestOs() == GuestOs.WINDOWS)
                         .filter(flag ->
-                                spec.level() != ProtectionLevel.SYSTEM || !FLAGS_EXCLUDED_IN_LOCKSTEP.contains(flag))
+                                spec.level() != ProtectionLevel.SYSTEM
+                                        || !FLAGS_EXCLUDED_IN_LOCKSTEP.contains(flag))
                         .filter(this::isSupportedEverywhere);
-        return Stream.concat(mitigations().filter(_ -> haveAllServersReported), enlightenments).toList();
+        return Stream.concat(mitigations().filter(_ -> haveAllServersReported), enlightenments)
+                .toList();
     }
 
     /**
@@ -59,7 +62,8 @@ public final class CommonCpuFlags {
         return spec.hardware().flags().stream()
                 .filter(flag ->
                         reportedCpus.isEmpty()
-                                || reportedCpus.stream().anyMatch(cpu -> cpu.flags().contains(flag)))
+                                || reportedCpus.stream()
+                                        .anyMatch(cpu -> cpu.flags().contains(flag)))
                 .toList();
     }
 
@@ -89,6 +93,7 @@ public final class CommonCpuFlags {
     }
 
     private boolean isSupportedEverywhere(String flag) {
-        return !reportedCpus.isEmpty() && reportedCpus.stream().allMatch(cpu -> cpu.flags().contains(flag));
+        return !reportedCpus.isEmpty()
+                && reportedCpus.stream().allMatch(cpu -> cpu.flags().contains(flag));
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.decision.vm.placement;
 
-import dev.belay.model.spec.BootOrder;
 import dev.belay.model.FieldError;
+import dev.belay.model.spec.BootOrder;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.Slots.Device;
@@ -25,16 +25,21 @@ public final class DeviceIdentity {
 
     /**
      * Returns the spec to store. The caller must check it with {@link #validate}.
+     *
      * @param macGenerator returns the n-th generated MAC address of this VM
      */
-    public static VmSpec resolve(VmSpec requested, VmSpec current, IntFunction<String> macGenerator) {
+    public static VmSpec resolve(
+            VmSpec requested, VmSpec current, IntFunction<String> macGenerator) {
         var nicMatches = NicMatching.of(requested, current);
         var slots = slotsFrom(current, requested);
-        nicMatches.forEach(
-                (i, oldIndex) -> slots.put(Slots.nic(requested, i).key(), Slots.nic(current, oldIndex).slotIn(current)));
+        nicMatches.forEach((i, oldIndex) ->
+                slots.put(
+                        Slots.nic(requested, i).key(),
+                        Slots.nic(current, oldIndex).slotIn(current)));
         slots.putAll(requested.slots());
         var specWithSlots = assignSlots(requested, slots, Map.of());
-        return specWithSlots.withNics(withMacs(specWithSlots, current, nicMatches, macGenerator))
+        return specWithSlots
+                .withNics(withMacs(specWithSlots, current, nicMatches, macGenerator))
                 .withBootOrder(bootOrder(requested, current))
                 .withBootOnce(current.bootOnce());
     }
@@ -44,7 +49,9 @@ public final class DeviceIdentity {
      * boot disk.
      */
     public static VmSpec resolveForRevert(VmSpec requested, VmSpec current, VmSpec backupSpec) {
-        var specWithSlots = assignSlots(requested, slotsFrom(current, requested), slotsFrom(backupSpec, requested));
+        var specWithSlots =
+                assignSlots(
+                        requested, slotsFrom(current, requested), slotsFrom(backupSpec, requested));
         var bootDisk = BootOrder.diskName(backupSpec);
         return BootOrder.diskName(specWithSlots).equals(bootDisk)
                 ? specWithSlots
@@ -69,7 +76,9 @@ public final class DeviceIdentity {
         assign(
                 devices,
                 slots,
-                device -> IntStream.of(preferredSlots.getOrDefault(device.key(), device.defaultSlot())));
+                device ->
+                        IntStream.of(
+                                preferredSlots.getOrDefault(device.key(), device.defaultSlot())));
         // Try the slots below the default first, so that a reattached device fills the gap that it
         // left.
         assign(
@@ -105,7 +114,10 @@ public final class DeviceIdentity {
     }
 
     private static List<NicSpec> withMacs(
-            VmSpec requested, VmSpec current, Map<Integer, Integer> nicMatches, IntFunction<String> macGenerator) {
+            VmSpec requested,
+            VmSpec current,
+            Map<Integer, Integer> nicMatches,
+            IntFunction<String> macGenerator) {
         var usedMacs = new HashSet<String>();
         Stream.concat(requested.nics().stream(), current.nics().stream())
                 .forEach(nic -> usedMacs.add(nic.mac()));
@@ -129,19 +141,27 @@ public final class DeviceIdentity {
     }
 
     private static List<String> bootOrder(VmSpec requested, VmSpec current) {
-        var requestedOrder = requested.bootOrder().isEmpty() ? current.bootOrder() : requested.bootOrder();
+        var requestedOrder =
+                requested.bootOrder().isEmpty() ? current.bootOrder() : requested.bootOrder();
         var order = new ArrayList<>(requestedOrder);
-        order.removeIf(name -> BootOrder.isCdrom(current, name) && !BootOrder.isAttached(requested, name));
+        order.removeIf(
+                name -> BootOrder.isCdrom(current, name) && !BootOrder.isAttached(requested, name));
         var firstDisk = Slots.disks(requested).map(Device::id).findFirst();
         if (firstDisk.isEmpty() || requested.boot().isPresent()) {
             return order;
         }
-        var previousBootDisk = BootOrder.diskName(current).filter(_ -> current.boot().isEmpty()).orElse(firstDisk.get());
+        var previousBootDisk =
+                BootOrder.diskName(current)
+                        .filter(_ -> current.boot().isEmpty())
+                        .orElse(firstDisk.get());
         boolean isFirstDiskNew = !BootOrder.isAttached(current, firstDisk.get());
-        boolean isBootDiskReplaced = isFirstDiskNew && !BootOrder.isAttached(requested, previousBootDisk);
+        boolean isBootDiskReplaced =
+                isFirstDiskNew && !BootOrder.isAttached(requested, previousBootDisk);
         // Without an explicit boot order, a user selects the boot disk by listing it first.
         boolean isReordered =
-                requestedOrder.isEmpty() && !isFirstDiskNew && BootOrder.isAttached(requested, previousBootDisk);
+                requestedOrder.isEmpty()
+                        && !isFirstDiskNew
+                        && BootOrder.isAttached(requested, previousBootDisk);
         var bootDisk = isBootDiskReplaced || isReordered ? firstDisk.get() : previousBootDisk;
         if (order.isEmpty() && bootDisk.equals(firstDisk.get())) {
             return order;
@@ -218,7 +238,9 @@ public final class DeviceIdentity {
                 warnings.add(
                         "NIC %1$s was removed from %2$s. If you meant another NIC on that bridge, set mac: %1$s and slot: %3$d on the one to keep."
                                 .formatted(
-                                        nic.mac(), nic.bridge(), Slots.nic(current, oldIndex).slotIn(current)));
+                                        nic.mac(),
+                                        nic.bridge(),
+                                        Slots.nic(current, oldIndex).slotIn(current)));
             }
         }
         return warnings;

@@ -28,7 +28,8 @@ public final class DiskJobConflicts {
         var vm = present.vm();
         boolean isUnhealthy =
                 RunRights.current(state)
-                        .flatMap(runRight -> view.worstUnhealthyComponent(runRight.server(), vm.spec()))
+                        .flatMap(runRight ->
+                                view.worstUnhealthyComponent(runRight.server(), vm.spec()))
                         .isPresent();
         boolean willBeKilled = vm.deleting() || vm.intent().revert().isPresent();
         return vm.diskLender().isEmpty() && !willBeKilled && !(isUnhealthy && vm.shouldRun());
@@ -40,7 +41,9 @@ public final class DiskJobConflicts {
             return Optional.empty();
         }
         boolean isEvacuating =
-                RunRights.current(state).filter(runRight -> view.isInMaintenance(runRight.server())).isPresent();
+                RunRights.current(state)
+                        .filter(runRight -> view.isInMaintenance(runRight.server()))
+                        .isPresent();
         return isEvacuating || plannedChange(state, view).isPresent()
                 ? Optional.of(describeJobs(state.vm()))
                 : Optional.empty();
@@ -97,7 +100,8 @@ public final class DiskJobConflicts {
         return state instanceof VmState.Running s
                 ? vm.needsLockstep()
                         && vm.mirror().isPresent()
-                        && PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, s.runRight(), view)
+                        && PairEligibility.hasCandidate(
+                                vm, PairPurpose.LOCKSTEP, s.runRight(), view)
                 : state instanceof VmState.Lockstep && !vm.needsLockstep();
     }
 }

@@ -6,12 +6,12 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.state.Vm;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Lockstep;
-import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
 
@@ -54,7 +54,8 @@ public final class EvacuationPolicy {
 
     public static boolean shouldLeave(Vm vm, ServerName server, ClusterView view) {
         return isDepartureRequested(vm, server, view)
-                || (view.worstUnhealthyComponent(server, vm.spec()).isPresent() && !isProtectedByMirror(vm, server, view));
+                || (view.worstUnhealthyComponent(server, vm.spec()).isPresent()
+                        && !isProtectedByMirror(vm, server, view));
     }
 
     private static boolean isDepartureRequested(Vm vm, ServerName server, ClusterView view) {
@@ -67,12 +68,16 @@ public final class EvacuationPolicy {
      */
     private static boolean isProtectedByMirror(Vm vm, ServerName server, ClusterView view) {
         return vm.mirror().isPresent()
-                && (PairEligibility.areAllDisksMirrored(vm) || unhealthyDisk(server, view).isPresent());
+                && (PairEligibility.areAllDisksMirrored(vm)
+                        || unhealthyDisk(server, view).isPresent());
     }
 
     public static Optional<Component> unhealthyDisk(ServerName server, ClusterView view) {
         return view.server(server)
-                .flatMap(serverView -> serverView.worstUnhealthyComponent(Kind.DISK).or(() -> serverView.worstUnhealthyComponent(Kind.DRIVE)));
+                .flatMap(serverView ->
+                        serverView
+                                .worstUnhealthyComponent(Kind.DISK)
+                                .or(() -> serverView.worstUnhealthyComponent(Kind.DRIVE)));
     }
 
     public static boolean isReadyToMigrate(Vm vm, RunRight runRight, ClusterView view) {
@@ -89,9 +94,11 @@ public final class EvacuationPolicy {
      */
     public static Optional<RunRight> survivingReplica(Lockstep state, ClusterView view) {
         boolean primaryMustLeave = isDepartureRequested(state.vm(), state.primary().server(), view);
-        boolean secondaryMustLeave = isDepartureRequested(state.vm(), state.secondary().server(), view);
+        boolean secondaryMustLeave =
+                isDepartureRequested(state.vm(), state.secondary().server(), view);
         if (primaryMustLeave && secondaryMustLeave) {
-            return Optional.of(state.primary()).filter(_ -> hasThirdServerWithCapacity(state, view));
+            return Optional.of(state.primary())
+                    .filter(_ -> hasThirdServerWithCapacity(state, view));
         }
         if (primaryMustLeave == secondaryMustLeave) {
             return Optional.of(state.secondary()).filter(_ -> isSecondaryHealthier(state, view));
@@ -105,7 +112,8 @@ public final class EvacuationPolicy {
         return view.disarmPeriod().isEmpty()
                 && primaryServer.isPresent()
                 && secondaryServer.isPresent()
-                && PairEligibility.isTargetHealthier(state.vm(), primaryServer.get(), secondaryServer.get());
+                && PairEligibility.isTargetHealthier(
+                        state.vm(), primaryServer.get(), secondaryServer.get());
     }
 
     /**
@@ -113,10 +121,12 @@ public final class EvacuationPolicy {
      * splitting the pair would only lose redundancy.
      */
     public static boolean hasThirdServerWithCapacity(Lockstep state, ClusterView view) {
-        return PairEligibility.candidates(state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
+        return PairEligibility.candidates(
+                        state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
                 .anyMatch(server ->
                         server.freeMiB()
-                                >= PairEligibility.secondaryMiB(state.vm().spec(), PairPurpose.LOCKSTEP)
+                                >= PairEligibility.secondaryMiB(
+                                                state.vm().spec(), PairPurpose.LOCKSTEP)
                                         + VmPriority.claimedMiB(state.vm().spec(), server, view));
     }
 
@@ -131,7 +141,11 @@ public final class EvacuationPolicy {
         return view.isInMaintenance(state.secondary().server())
                 || (primaryServer.isPresent()
                         && secondaryServer.isPresent()
-                        && PairEligibility.healthRefusal(state.vm(), state.purpose(), primaryServer.get(), secondaryServer.get())
+                        && PairEligibility.healthRefusal(
+                                        state.vm(),
+                                        state.purpose(),
+                                        primaryServer.get(),
+                                        secondaryServer.get())
                                 .isPresent());
     }
 
@@ -144,7 +158,10 @@ public final class EvacuationPolicy {
                 ? departureReason(server)
                 : view.worstUnhealthyComponent(server, vm.spec())
                         .map(component ->
-                                "on server %s, %s".formatted(server, ServerExplanation.unhealthyReason(component)))
+                                "on server %s, %s"
+                                        .formatted(
+                                                server,
+                                                ServerExplanation.unhealthyReason(component)))
                         .orElseGet(() -> "migrating away from server " + server);
     }
 
@@ -161,11 +178,13 @@ public final class EvacuationPolicy {
      * result is empty if the previous server is still suitable, or if no other server can host the
      * VM.
      */
-    public static Optional<String> reasonToRestartElsewhere(Vm vm, RunRight lastRunRight, ClusterView view) {
+    public static Optional<String> reasonToRestartElsewhere(
+            Vm vm, RunRight lastRunRight, ClusterView view) {
         var reason =
                 view.isInMaintenance(lastRunRight.server())
                         ? Optional.of(ServerExplanation.maintenanceReason(lastRunRight.server()))
-                        : view.worstUnhealthyComponent(lastRunRight.server(), vm.spec()).map(ServerExplanation::unhealthyReason);
+                        : view.worstUnhealthyComponent(lastRunRight.server(), vm.spec())
+                                .map(ServerExplanation::unhealthyReason);
         return reason.filter(_ -> findRestartTarget(vm, lastRunRight, view).isPresent());
     }
 
@@ -173,7 +192,8 @@ public final class EvacuationPolicy {
      * Returns another server that has enough unclaimed memory for the VM. A running VM is stopped
      * for a restart only if such a server exists.
      */
-    public static Optional<ServerView> findRestartTarget(Vm vm, RunRight runRight, ClusterView view) {
+    public static Optional<ServerView> findRestartTarget(
+            Vm vm, RunRight runRight, ClusterView view) {
         if (view.disarmPeriod().isPresent() || vm.spec().isPinned()) {
             return Optional.empty();
         }
@@ -182,13 +202,17 @@ public final class EvacuationPolicy {
         return ServerEligibility.rankServers(spec, view)
                 .filter(server -> !server.name().equals(runRight.server()))
                 .filter(server ->
-                        currentServer.flatMap(source -> PairEligibility.healthRefusal(vm, PairPurpose.MIGRATION, source, server))
+                        currentServer
+                                .flatMap(source ->
+                                        PairEligibility.healthRefusal(
+                                                vm, PairPurpose.MIGRATION, source, server))
                                 .isEmpty())
                 .filter(server -> ServerEligibility.hasUpToDateDisks(vm, server.name()))
                 .filter(server ->
                         ServerEligibility.refusal(
                                         vm,
-                                        spec.memoryMiB() + VmPriority.claimedMiB(spec, server, view),
+                                        spec.memoryMiB()
+                                                + VmPriority.claimedMiB(spec, server, view),
                                         server,
                                         List.of())
                                 .isEmpty())

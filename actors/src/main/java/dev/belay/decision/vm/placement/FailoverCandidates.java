@@ -4,11 +4,11 @@ import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.Collection;
 import java.util.HashMap;
@@ -21,6 +21,7 @@ import java.util.stream.Stream;
 public final class FailoverCandidates {
     /**
      * A VM that may fail over to the server.
+     *
      * @param diskConflicts one message per disk file that another VM is already using
      */
     public record Candidate(VmSpec vm, List<String> diskConflicts) {
@@ -35,8 +36,12 @@ public final class FailoverCandidates {
         var writersByPath = writersByPath(server, vms);
         return vms.stream()
                 .filter(state -> state.vm().spec().placement().allows(server))
-                .filter(state -> state.vm().spec().adopted().isPresent() || mayTakeOver(server, state))
-                .map(state -> new Candidate(specToCheck(state.vm()), diskConflicts(state.vm().spec(), writersByPath)))
+                .filter(state ->
+                        state.vm().spec().adopted().isPresent() || mayTakeOver(server, state))
+                .map(state ->
+                        new Candidate(
+                                specToCheck(state.vm()),
+                                diskConflicts(state.vm().spec(), writersByPath)))
                 .toList();
     }
 
@@ -81,7 +86,8 @@ public final class FailoverCandidates {
     }
 
     private static Stream<DiskSpec> writableFileDisks(VmSpec spec) {
-        return spec.disks().stream().filter(disk -> !disk.kind().isCreatedByBelay() && !disk.readOnly());
+        return spec.disks().stream()
+                .filter(disk -> !disk.kind().isCreatedByBelay() && !disk.readOnly());
     }
 
     private static List<String> diskConflicts(VmSpec spec, Map<String, VmName> writersByPath) {
@@ -89,11 +95,15 @@ public final class FailoverCandidates {
                 .flatMap(disk ->
                         disk.path().stream()
                                 .filter(path ->
-                                        !writersByPath.getOrDefault(path, spec.name())
+                                        !writersByPath
+                                                .getOrDefault(path, spec.name())
                                                 .equals(spec.name()))
                                 .map(path ->
                                         "VM '%s' is already using the file for disk '%s' (%s)."
-                                                .formatted(writersByPath.get(path), disk.name(), path)))
+                                                .formatted(
+                                                        writersByPath.get(path),
+                                                        disk.name(),
+                                                        path)))
                 .toList();
     }
 }

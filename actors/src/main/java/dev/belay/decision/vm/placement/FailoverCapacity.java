@@ -49,7 +49,8 @@ public final class FailoverCapacity {
             }
         }
         var shortages = new HashMap<VmName, Shortage>();
-        byServer.forEach((server, hostedVms) -> shortages.putAll(simulateFailure(server, hostedVms, view)));
+        byServer.forEach(
+                (server, hostedVms) -> shortages.putAll(simulateFailure(server, hostedVms, view)));
         return shortages;
     }
 
@@ -60,11 +61,16 @@ public final class FailoverCapacity {
         var placedVms = new ArrayList<VmName>();
         var remainingView = view;
         for (var state : vms.stream().sorted(PLACEMENT_ORDER).toList()) {
-            var target = ServerEligibility.bestServerAllowingQuarantine(state.vm(), remainingView, refusals);
+            var target =
+                    ServerEligibility.bestServerAllowingQuarantine(
+                            state.vm(), remainingView, refusals);
             if (target.isPresent()) {
                 placedVms.add(name(state));
-                remainingView = withMemoryReserved(remainingView, target.get(), state.vm().spec().memoryMiB());
-            } else if (ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals).isPresent()) {
+                remainingView =
+                        withMemoryReserved(
+                                remainingView, target.get(), state.vm().spec().memoryMiB());
+            } else if (ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals)
+                    .isPresent()) {
                 shortages.put(
                         name(state),
                         new Shortage(
@@ -76,20 +82,25 @@ public final class FailoverCapacity {
         return shortages;
     }
 
-    private static ClusterView withMemoryReserved(ClusterView view, ServerName server, int reservedMiB) {
+    private static ClusterView withMemoryReserved(
+            ClusterView view, ServerName server, int reservedMiB) {
         return new ClusterView(
                 view.servers().stream()
                         .map(serverView ->
                                 serverView.name().equals(server)
-                                        ? serverView.withFreeMemory(serverView.freeMiB() - reservedMiB)
+                                        ? serverView.withFreeMemory(
+                                                serverView.freeMiB() - reservedMiB)
                                         : serverView)
                         .toList());
     }
 
-    private static int missingMiB(Present state, ClusterView remainingView, List<PlacementRefusal> refusals) {
+    private static int missingMiB(
+            Present state, ClusterView remainingView, List<PlacementRefusal> refusals) {
         int neededMiB = state.vm().spec().memoryMiB();
         return remainingView.servers().stream()
-                .filter(server -> ServerEligibility.canStartIgnoringQuarantine(state.vm(), server.withFreeMemory(neededMiB), refusals))
+                .filter(server ->
+                        ServerEligibility.canStartIgnoringQuarantine(
+                                state.vm(), server.withFreeMemory(neededMiB), refusals))
                 .mapToInt(ServerView::freeMiB)
                 .map(freeMiB -> neededMiB - freeMiB)
                 .min()

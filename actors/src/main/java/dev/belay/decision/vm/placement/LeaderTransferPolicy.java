@@ -2,8 +2,8 @@ package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -20,13 +20,18 @@ import java.util.Optional;
  *
  * <p>Time is measured in polls, which occur at a fixed interval whether or not this node leads. The
  * state is local to each node.
+ *
  * @param candidate the preferred leader at the last poll
  * @param consecutivePolls the number of consecutive polls that chose that candidate
  * @param pollsSinceTransfer the polls since this node's last transfer, capped at {@link
- * #MAX_COUNTED_POLLS}
+ *     #MAX_COUNTED_POLLS}
  * @param backoffExponent how many times the cooldown has doubled
  */
-public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecutivePolls, int pollsSinceTransfer, int backoffExponent) {
+public record LeaderTransferPolicy(
+        Optional<ServerName> candidate,
+        int consecutivePolls,
+        int pollsSinceTransfer,
+        int backoffExponent) {
     /** Prevents a transient condition from triggering a transfer. */
     static final int MIN_STABLE_POLLS = 10;
 
@@ -38,12 +43,15 @@ public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecuti
     /** Caps the cooldown at about an hour. */
     static final int MAX_BACKOFF_EXPONENT = 6;
 
-    private static final int MAX_COUNTED_POLLS = BACKOFF_RESET_COOLDOWNS * (BASE_COOLDOWN_POLLS << MAX_BACKOFF_EXPONENT);
+    private static final int MAX_COUNTED_POLLS =
+            BACKOFF_RESET_COOLDOWNS * (BASE_COOLDOWN_POLLS << MAX_BACKOFF_EXPONENT);
 
-    public static final LeaderTransferPolicy INITIAL = new LeaderTransferPolicy(Optional.empty(), 0, MAX_COUNTED_POLLS, 0);
+    public static final LeaderTransferPolicy INITIAL =
+            new LeaderTransferPolicy(Optional.empty(), 0, MAX_COUNTED_POLLS, 0);
 
     /**
      * A possible leader.
+     *
      * @param eligible whether the voter responds and has caught up with the leader's log
      * @param failureCost see {@link LeaderTransferPolicy#failureCost}
      */
@@ -51,6 +59,7 @@ public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecuti
 
     /**
      * The outcome of a poll.
+     *
      * @param transferTo the voter to transfer leadership to, if any
      */
     public record PollResult(LeaderTransferPolicy next, Optional<ServerName> transferTo) {}
@@ -60,12 +69,22 @@ public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecuti
             return new PollResult(pollAsFollower(), Optional.empty());
         }
         var newCandidate = findBetterLeader(leader, voters);
-        int streak = newCandidate.isPresent() && newCandidate.equals(candidate) ? consecutivePolls + 1 : 1;
+        int streak =
+                newCandidate.isPresent() && newCandidate.equals(candidate)
+                        ? consecutivePolls + 1
+                        : 1;
         if (newCandidate.isEmpty() || streak < MIN_STABLE_POLLS) {
-            return new PollResult(new LeaderTransferPolicy(newCandidate, streak, nextPollCount(), backoffExponent), Optional.empty());
+            return new PollResult(
+                    new LeaderTransferPolicy(
+                            newCandidate, streak, nextPollCount(), backoffExponent),
+                    Optional.empty());
         }
-        int nextExponent = pollsSinceTransfer < BACKOFF_RESET_COOLDOWNS * cooldownPolls() ? Math.min(backoffExponent + 1, MAX_BACKOFF_EXPONENT) : 0;
-        return new PollResult(new LeaderTransferPolicy(Optional.empty(), 0, 0, nextExponent), newCandidate);
+        int nextExponent =
+                pollsSinceTransfer < BACKOFF_RESET_COOLDOWNS * cooldownPolls()
+                        ? Math.min(backoffExponent + 1, MAX_BACKOFF_EXPONENT)
+                        : 0;
+        return new PollResult(
+                new LeaderTransferPolicy(Optional.empty(), 0, 0, nextExponent), newCandidate);
     }
 
     /** Advances time by one poll while another node is the leader. */
@@ -102,10 +121,12 @@ public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecuti
      * Rates how harmful it would be to lose the node while it is the leader. A VM that loses its
      * secondary or mirror is blocked until a leader has committed that loss. A node in maintenance
      * is likely to be powered off.
+     *
      * @return 2 if the node runs a VM at protection level SYSTEM (lockstep); 1 if it hosts a
-     * secondary or mirror, or is in maintenance; otherwise 0
+     *     secondary or mirror, or is in maintenance; otherwise 0
      */
-    public static int failureCost(ServerName node, Collection<Present> vms, boolean isInMaintenance) {
+    public static int failureCost(
+            ServerName node, Collection<Present> vms, boolean isInMaintenance) {
         boolean hostsPrimary =
                 vms.stream()
                         .filter(state -> state.vm().spec().level() == ProtectionLevel.SYSTEM)

@@ -40,7 +40,8 @@ final class NicMatching {
         var requested = requestedSpec.nics();
         var existing = currentSpec.nics();
         var matching = new NicMatching(requested, existing);
-        matching.match((newIndex, oldIndex) -> requested.get(newIndex).mac().equals(existing.get(oldIndex).mac()));
+        matching.match((newIndex, oldIndex) ->
+                requested.get(newIndex).mac().equals(existing.get(oldIndex).mac()));
         matching.match((newIndex, oldIndex) ->
                 requestedSpec.slots().getOrDefault(Slots.nic(requestedSpec, newIndex).key(), -1)
                         == Slots.nic(currentSpec, oldIndex).slotIn(currentSpec));

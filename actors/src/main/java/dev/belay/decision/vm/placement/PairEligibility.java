@@ -10,10 +10,10 @@ import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import java.util.Collection;
 import java.util.Comparator;
@@ -43,19 +43,26 @@ public final class PairEligibility {
         };
     }
 
-    public static boolean hasCandidate(Vm vm, PairPurpose purpose, RunRight runRight, ClusterView view) {
+    public static boolean hasCandidate(
+            Vm vm, PairPurpose purpose, RunRight runRight, ClusterView view) {
         return candidates(vm, purpose, view, runRight, List.of()).findAny().isPresent();
     }
 
     /** Returns the servers that appear eligible for this purpose, best first. */
     public static Stream<ServerView> candidates(
-            Vm vm, PairPurpose purpose, ClusterView view, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+            Vm vm,
+            PairPurpose purpose,
+            ClusterView view,
+            RunRight runRight,
+            List<PlacementRefusal> priorRefusals) {
         var source = view.server(runRight.server());
         if (sourceRefusal(purpose, runRight.server(), source).isPresent()) {
             return Stream.empty();
         }
         Predicate<ServerView> isEligible =
-                server -> refusal(vm, purpose, view, source.orElseThrow(), server, priorRefusals).isEmpty();
+                server ->
+                        refusal(vm, purpose, view, source.orElseThrow(), server, priorRefusals)
+                                .isEmpty();
         var otherServers =
                 ServerEligibility.rankServers(vm.spec(), view)
                         .filter(server -> !server.name().equals(runRight.server()))
@@ -71,7 +78,11 @@ public final class PairEligibility {
     }
 
     public static List<PlacementRefusal> refusals(
-            Vm vm, PairPurpose purpose, ClusterView view, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+            Vm vm,
+            PairPurpose purpose,
+            ClusterView view,
+            RunRight runRight,
+            List<PlacementRefusal> priorRefusals) {
         var source = view.server(runRight.server());
         return sourceRefusal(purpose, runRight.server(), source)
                 .map(List::of)
@@ -93,6 +104,7 @@ public final class PairEligibility {
 
     /**
      * Returns why {@code server} is not eligible for this purpose.
+     *
      * @param source the server that runs the VM
      */
     public static Optional<PlacementRefusal> refusal(
@@ -109,7 +121,8 @@ public final class PairEligibility {
                                 vm,
                                 neededMiB,
                                 isOnlyPossibleMirror(vm, purpose, view)
-                                        ? server.withMissingPrerequisites(Map.of(vm.spec().name(), ""))
+                                        ? server.withMissingPrerequisites(
+                                                Map.of(vm.spec().name(), ""))
                                         : server,
                                 priorRefusals))
                 .or(() -> targetRefusal(vm.spec(), purpose, source, server))
@@ -117,7 +130,9 @@ public final class PairEligibility {
                 .or(() -> healthRefusal(vm, purpose, source, server))
                 .or(() ->
                         view.disarmPeriod()
-                                .map(disarmPeriod -> new PlacementRefusal(server.name(), disarmPeriod.describe(), false)))
+                                .map(disarmPeriod ->
+                                        new PlacementRefusal(
+                                                server.name(), disarmPeriod.describe(), false)))
                 .or(() -> VmPriority.priorityRefusal(vm.spec(), neededMiB, server, view));
     }
 
@@ -132,7 +147,8 @@ public final class PairEligibility {
     }
 
     /** Rules out every server except the requested migration target. Mirrors are exempt. */
-    private static Optional<PlacementRefusal> wrongTargetRefusal(Vm vm, PairPurpose purpose, ServerView server) {
+    private static Optional<PlacementRefusal> wrongTargetRefusal(
+            Vm vm, PairPurpose purpose, ServerView server) {
         return vm.migrationTarget()
                 .filter(target -> purpose != PairPurpose.MIRROR && !target.equals(server.name()))
                 .map(target ->
@@ -152,15 +168,19 @@ public final class PairEligibility {
         }
         var failedDisk =
                 target.worstUnhealthyComponent(Kind.DISK)
-                        .filter(component -> component.health() == Health.FAILED && vm.spec().isMirrored());
+                        .filter(component ->
+                                component.health() == Health.FAILED && vm.spec().isMirrored());
         if (failedDisk.isPresent()) {
-            return failedDisk.map(component -> new PlacementRefusal(target.name(), ServerExplanation.unhealthyReason(component), false));
+            return failedDisk.map(component ->
+                    new PlacementRefusal(
+                            target.name(), ServerExplanation.unhealthyReason(component), false));
         }
         boolean isLeavingUnhealthyServer =
                 purpose == PairPurpose.MIGRATION
                         && source.maintenance().isEmpty()
                         && source.worstUnhealthyComponent(vm.spec()).isPresent();
-        return worstComponent.filter(_ -> isLeavingUnhealthyServer && !isTargetHealthier(vm, source, target))
+        return worstComponent
+                .filter(_ -> isLeavingUnhealthyServer && !isTargetHealthier(vm, source, target))
                 .map(component ->
                         new PlacementRefusal(
                                 target.name(),
@@ -169,7 +189,8 @@ public final class PairEligibility {
     }
 
     static boolean isTargetHealthier(Vm vm, ServerView source, ServerView target) {
-        return ServerEligibility.worstHealth(vm.spec(), target).compareTo(ServerEligibility.worstHealth(vm.spec(), source))
+        return ServerEligibility.worstHealth(vm.spec(), target)
+                        .compareTo(ServerEligibility.worstHealth(vm.spec(), source))
                 < 0;
     }
 
@@ -183,14 +204,17 @@ public final class PairEligibility {
 
     /**
      * Returns a refusal if the VM's current server cannot be paired with any target.
+     *
      * @param server empty if the server's status is unknown, in which case compatibility cannot be
-     * checked
+     *     checked
      */
     static Optional<PlacementRefusal> sourceRefusal(
             PairPurpose purpose, ServerName name, Optional<ServerView> server) {
         return server.map(source -> qemuProblem(purpose, source))
                 .orElse(Optional.of("the server's status is not known yet"))
-                .map(reason -> new PlacementRefusal(name, "the VM is running there, but " + reason, false));
+                .map(reason ->
+                        new PlacementRefusal(
+                                name, "the VM is running there, but " + reason, false));
     }
 
     /** Returns why the target's QEMU or CPU cannot receive a VM from the source. */
@@ -198,7 +222,8 @@ public final class PairEligibility {
             VmSpec spec, PairPurpose purpose, ServerView source, ServerView target) {
         if (spec.runsOnXen()) {
             return Optional.of(
-                    new PlacementRefusal(target.name(), "Xen guests cannot be live-migrated", false));
+                    new PlacementRefusal(
+                            target.name(), "Xen guests cannot be live-migrated", false));
         }
         return qemuProblem(purpose, target)
                 .or(() ->
@@ -215,7 +240,9 @@ public final class PairEligibility {
         if (server.qemu().isEmpty()) {
             return Optional.of("the server has not reported its QEMU version yet");
         }
-        return purpose == PairPurpose.LOCKSTEP ? server.qemu().get().lockstepProblem() : Optional.empty();
+        return purpose == PairPurpose.LOCKSTEP
+                ? server.qemu().get().lockstepProblem()
+                : Optional.empty();
     }
 
     private static Optional<String> incompatibility(
@@ -236,7 +263,8 @@ public final class PairEligibility {
                                     .formatted(source.name()));
         }
         boolean isMigration = purpose == PairPurpose.MIGRATION;
-        boolean isUpgrade = isMigration && QemuVersions.isNewer(targetQemu.version(), sourceQemu.version());
+        boolean isUpgrade =
+                isMigration && QemuVersions.isNewer(targetQemu.version(), sourceQemu.version());
         if (!isUpgrade && !sourceQemu.version().equals(targetQemu.version())) {
             return Optional.of(
                     "has QEMU %s but %s has %s, and %s"
@@ -248,11 +276,16 @@ public final class PairEligibility {
                                             ? "a VM cannot migrate to an older version"
                                             : "the versions must match"));
         }
-        var model = spec.hardware().cpu().orElseGet(() -> CpuIdentity.parse(sourceQemu.cpu()).model());
+        var model =
+                spec.hardware().cpu().orElseGet(() -> CpuIdentity.parse(sourceQemu.cpu()).model());
         if (!QemuVersions.canMigrate(sourceQemu.version(), targetQemu.version(), model)) {
             return Optional.of(
                     "has QEMU %s but %s has %s, and CPU model %s may differ between them (stop and start the VM instead)"
-                            .formatted(targetQemu.version(), source.name(), sourceQemu.version(), model));
+                            .formatted(
+                                    targetQemu.version(),
+                                    source.name(),
+                                    sourceQemu.version(),
+                                    model));
         }
         // A newer QEMU has a newer default machine type, but the VM keeps its own type, so an
         // upgrade is exempt.
@@ -264,18 +297,23 @@ public final class PairEligibility {
         if (!sourceQemu.accelerator().equals(targetQemu.accelerator())) {
             return Optional.of(
                     "uses accelerator %s but %s uses %s, and the accelerators must match (belay.qemu.accel, /dev/kvm)"
-                            .formatted(targetQemu.accelerator(), source.name(), sourceQemu.accelerator()));
+                            .formatted(
+                                    targetQemu.accelerator(),
+                                    source.name(),
+                                    sourceQemu.accelerator()));
         }
         // The guest detects its CPU only at boot, so the CPU must not change while it runs.
         var sourceCpu = CpuIdentity.parse(sourceQemu.cpu());
         var nativeTargetCpu = CpuIdentity.parse(targetQemu.cpu());
-        var targetCpu = isMigration ? nativeTargetCpu.afterMigrationFrom(sourceCpu) : nativeTargetCpu;
+        var targetCpu =
+                isMigration ? nativeTargetCpu.afterMigrationFrom(sourceCpu) : nativeTargetCpu;
         return spec.hardware()
                 .cpu()
                 .map(cpu -> targetCpu.differenceFrom(sourceCpu, source.name(), cpu))
                 .orElseGet(() -> targetCpu.differenceFrom(sourceCpu, source.name()))
                 .or(() ->
-                        targetCpu.unsupportedFlags(spec.hardware().flags())
+                        targetCpu
+                                .unsupportedFlags(spec.hardware().flags())
                                 .map("lacks the VM's CPU flags "::concat));
     }
 
@@ -309,6 +347,7 @@ public final class PairEligibility {
     }
 
     private static CpuIdentity cpu(ServerView server) {
-        return CpuIdentity.parse(server.qemu().map(QemuInfo::cpu).orElse(CpuIdentity.DEFAULT_MODEL));
+        return CpuIdentity.parse(
+                server.qemu().map(QemuInfo::cpu).orElse(CpuIdentity.DEFAULT_MODEL));
     }
 }

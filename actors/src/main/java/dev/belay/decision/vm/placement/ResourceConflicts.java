@@ -3,12 +3,12 @@ package dev.belay.decision.vm.placement;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopped;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.FieldError;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -27,6 +27,7 @@ public final class ResourceConflicts {
 
     /**
      * The resources that a VM uses.
+     *
      * @param servers the servers that may hold the VM's local disks; empty for any server
      */
     public record VmResources(VmSpec spec, Set<ServerName> servers) {
@@ -42,7 +43,9 @@ public final class ResourceConflicts {
         }
 
         private static VmResources of(Vm vm) {
-            return vm.upToDateServers().isEmpty() ? of(vm.spec()) : new VmResources(vm.spec(), vm.upToDateServers());
+            return vm.upToDateServers().isEmpty()
+                    ? of(vm.spec())
+                    : new VmResources(vm.spec(), vm.upToDateServers());
         }
 
         public static VmResources of(VmSpec spec) {
@@ -52,8 +55,9 @@ public final class ResourceConflicts {
 
     /**
      * Returns the fields of the spec that conflict with other VMs.
+     *
      * @param displayName formats a VM's name for a message, or hides it if the user may not see
-     * that VM
+     *     that VM
      */
     public static List<FieldError> validate(
             VmSpec spec, Collection<VmResources> others, Function<VmName, String> displayName) {
@@ -72,7 +76,8 @@ public final class ResourceConflicts {
             }
             for (int i = 0; i < spec.nics().size(); i++) {
                 var ownNic = spec.nics().get(i);
-                if (other.spec().nics().stream().anyMatch(nic -> hasSameMacAndBridge(ownNic, nic))) {
+                if (other.spec().nics().stream()
+                        .anyMatch(nic -> hasSameMacAndBridge(ownNic, nic))) {
                     errors.add(
                             new FieldError(
                                     "nics[%d].mac".formatted(i),
@@ -115,7 +120,11 @@ public final class ResourceConflicts {
                         .anyMatch(ownDisk ->
                                 other.spec().disks().stream()
                                         .anyMatch(otherDisk ->
-                                                diskConflict(resources.servers(), ownDisk, other, otherDisk)
+                                                diskConflict(
+                                                                resources.servers(),
+                                                                ownDisk,
+                                                                other,
+                                                                otherDisk)
                                                         .isPresent()));
     }
 

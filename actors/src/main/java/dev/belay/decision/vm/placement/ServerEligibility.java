@@ -9,9 +9,9 @@ import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -33,10 +33,12 @@ public final class ServerEligibility {
      * are waiting for that server's capacity, or whether an operator has suspended automatic
      * failover.
      */
-    public static Optional<ServerName> bestServer(Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
+    public static Optional<ServerName> bestServer(
+            Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
         return rankServers(vm.spec(), view)
                 .filter(server -> hasUpToDateDisks(vm, server.name()))
-                .filter(server -> refusal(vm, vm.spec().memoryMiB(), server, priorRefusals).isEmpty())
+                .filter(server ->
+                        refusal(vm, vm.spec().memoryMiB(), server, priorRefusals).isEmpty())
                 .map(ServerView::name)
                 .findFirst();
     }
@@ -45,21 +47,26 @@ public final class ServerEligibility {
      * Returns the best server that could start the VM. As a last resort, this may be a server that
      * is quarantined after repeated failures.
      */
-    public static Optional<ServerName> bestServerAllowingQuarantine(Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
+    public static Optional<ServerName> bestServerAllowingQuarantine(
+            Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
         return bestServer(vm, view, priorRefusals)
                 .or(() ->
                         view.servers().stream()
-                                .filter(server -> canStartIgnoringQuarantine(vm, server, priorRefusals))
+                                .filter(server ->
+                                        canStartIgnoringQuarantine(vm, server, priorRefusals))
                                 .map(ServerView::name)
                                 .findFirst());
     }
 
-    static boolean canStartIgnoringQuarantine(Vm vm, ServerView server, List<PlacementRefusal> priorRefusals) {
+    static boolean canStartIgnoringQuarantine(
+            Vm vm, ServerView server, List<PlacementRefusal> priorRefusals) {
         return hasUpToDateDisks(vm, server.name())
-                && refusal(vm, vm.spec().memoryMiB(), server.withoutQuarantine(), priorRefusals).isEmpty();
+                && refusal(vm, vm.spec().memoryMiB(), server.withoutQuarantine(), priorRefusals)
+                        .isEmpty();
     }
 
-    public static List<PlacementRefusal> refusalsOfOtherServers(Vm vm, ClusterView view, ServerName currentServer) {
+    public static List<PlacementRefusal> refusalsOfOtherServers(
+            Vm vm, ClusterView view, ServerName currentServer) {
         return view.servers().stream()
                 .filter(server -> !server.name().equals(currentServer))
                 .flatMap(server ->
@@ -82,9 +89,10 @@ public final class ServerEligibility {
         return view.servers().stream()
                 .sorted(
                         Comparator.comparing((ServerView server) -> worstHealth(spec, server))
-                                .thenComparingLong(server -> view.antiAffinityConflicts(spec, server.name()))
-                                .thenComparingInt(
-                                        server -> placement.prefer().contains(server.name()) ? 0 : 1)
+                                .thenComparingLong(
+                                        server -> view.antiAffinityConflicts(spec, server.name()))
+                                .thenComparingInt(server ->
+                                        placement.prefer().contains(server.name()) ? 0 : 1)
                                 .thenComparingInt(
                                         server -> placement.avoid().contains(server.name()) ? 1 : 0)
                                 .thenComparingInt(server -> -server.freeMiB())
@@ -105,7 +113,10 @@ public final class ServerEligibility {
         if (hasUpToDateDisks(vm, server.name())) {
             return Optional.empty();
         }
-        var serverNames = vm.upToDateServers().stream().map(ServerName::value).collect(Collectors.joining(" and "));
+        var serverNames =
+                vm.upToDateServers().stream()
+                        .map(ServerName::value)
+                        .collect(Collectors.joining(" and "));
         return Optional.of(
                 new PlacementRefusal(
                         server.name(),
@@ -121,8 +132,10 @@ public final class ServerEligibility {
      * Returns a refusal if the VM would fail over to a different server while an operator has
      * disarmed (suspended) automatic failover. Manual starts are not affected.
      */
-    public static Optional<PlacementRefusal> disarmedRefusal(Vm vm, ClusterView view, ServerName server) {
-        boolean changesServer = vm.failover().filter(failover -> !failover.from().equals(server)).isPresent();
+    public static Optional<PlacementRefusal> disarmedRefusal(
+            Vm vm, ClusterView view, ServerName server) {
+        boolean changesServer =
+                vm.failover().filter(failover -> !failover.from().equals(server)).isPresent();
         return view.disarmPeriod()
                 .filter(_ -> changesServer)
                 .map(disarmPeriod -> new PlacementRefusal(server, disarmPeriod.describe(), false));
@@ -151,13 +164,15 @@ public final class ServerEligibility {
     private static Optional<String> terminatingReplicaObstacle(Vm vm, ServerView server) {
         return vm.terminatingReplicas().stream()
                 .filter(_ -> !vm.upToDateServers().contains(server.name()))
-                .filter(runRight -> RunRights.isHeldBy(runRight, server.name(), server.incarnation()))
+                .filter(runRight ->
+                        RunRights.isHeldBy(runRight, server.name(), server.incarnation()))
                 .findFirst()
                 .map(_ ->
                         "the VM's previous instance is still stopping. If this persists, run belay doctor on that server");
     }
 
-    static Optional<String> ineligibilityReason(Placement placement, int memoryMiB, ServerView server) {
+    static Optional<String> ineligibilityReason(
+            Placement placement, int memoryMiB, ServerView server) {
         if (!placement.allows(server.name())) {
             return Optional.of("excluded by placement.only");
         }
@@ -202,7 +217,8 @@ public final class ServerEligibility {
         return refusals.stream().filter(PlacementRefusal::reportedByServer).toList();
     }
 
-    public static List<PlacementRefusal> withRefusal(List<PlacementRefusal> refusals, ServerName server, String reason) {
+    public static List<PlacementRefusal> withRefusal(
+            List<PlacementRefusal> refusals, ServerName server, String reason) {
         var result = new ArrayList<>(reportedRefusals(refusals));
         result.removeIf(refusal -> refusal.server().equals(server));
         result.add(new PlacementRefusal(server, reason, true));
@@ -215,7 +231,8 @@ public final class ServerEligibility {
      */
     public static boolean isIncarnationLive(ClusterView view, RunRight runRight) {
         return view.server(runRight.server())
-                .filter(server -> server.live() && server.incarnation().equals(runRight.incarnation()))
+                .filter(server ->
+                        server.live() && server.incarnation().equals(runRight.incarnation()))
                 .isPresent();
     }
 
@@ -249,7 +266,10 @@ public final class ServerEligibility {
                                         .filter(_ -> state instanceof VmState.Lockstep)
                                         .stream())
                         .anyMatch(runRight -> runRight.server().equals(server.name()));
-        return ineligibilityReason(spec.placement(), holdsMemory ? 0 : spec.memoryMiB(), server.withoutQuarantine())
+        return ineligibilityReason(
+                        spec.placement(),
+                        holdsMemory ? 0 : spec.memoryMiB(),
+                        server.withoutQuarantine())
                 .filter(_ -> state.vm().shouldRun());
     }
 }

@@ -51,6 +51,7 @@ public final class StartOrder {
     /**
      * Adds two kinds of VM to the view: dependencies of other VMs, and members of anti-affinity
      * groups.
+     *
      * @param isBooting tests whether a VM started less than {@link #BOOT_TIME} ago
      */
     public static ClusterView withRelatedVms(
@@ -62,7 +63,8 @@ public final class StartOrder {
         for (var state : vms) {
             var spec = state.vm().spec();
             if (state.vm().shouldRun()
-                    && (spec.placement().apart().isPresent() || dependencyNames.contains(spec.name()))) {
+                    && (spec.placement().apart().isPresent()
+                            || dependencyNames.contains(spec.name()))) {
                 var server =
                         state instanceof VmState.Placing placing
                                 ? Optional.of(placing.candidate())
@@ -70,7 +72,8 @@ public final class StartOrder {
                 boolean isRunning =
                         !RunRights.isDownOrFailingOver(state)
                                 && RunRights.current(state)
-                                        .filter(runRight -> ServerEligibility.isIncarnationLive(view, runRight))
+                                        .filter(runRight ->
+                                                ServerEligibility.isIncarnationLive(view, runRight))
                                         .isPresent()
                                 && !(state instanceof VmState.Starting
                                         || state instanceof VmState.Stopping);

@@ -25,17 +25,23 @@ public final class UnreachablePairs {
     /**
      * Returns whether an unresponsive server hosts at least one unreachable pair and no other VMs.
      * VMs that have only a disk mirror on the server are ignored.
+     *
      * @param isPeerUnreachable tests whether the peer's server is unresponsive and has not
-     * restarted
+     *     restarted
      */
     public static boolean hostsOnlyUnreachablePairs(
-            ServerState.Live server, Function<VmName, VmState> vms, Predicate<RunRight> isPeerUnreachable) {
+            ServerState.Live server,
+            Function<VmName, VmState> vms,
+            Predicate<RunRight> isPeerUnreachable) {
         var hostedVms =
                 server.reservations().keySet().stream()
                         .map(vms)
                         .filter(vm -> !hostsMirrorOf(server.server(), vm))
                         .toList();
-        return !hostedVms.isEmpty() && hostedVms.stream().allMatch(vm -> isInUnreachablePair(server.server(), vm, isPeerUnreachable));
+        return !hostedVms.isEmpty()
+                && hostedVms.stream()
+                        .allMatch(
+                                vm -> isInUnreachablePair(server.server(), vm, isPeerUnreachable));
     }
 
     /**
@@ -46,7 +52,8 @@ public final class UnreachablePairs {
         return vm instanceof VmState.Present present
                 && present.vm()
                         .mirror()
-                        .filter(mirror -> RunRights.isHeldBy(mirror, server.name(), server.incarnation()))
+                        .filter(mirror ->
+                                RunRights.isHeldBy(mirror, server.name(), server.incarnation()))
                         .isPresent();
     }
 
@@ -55,7 +62,8 @@ public final class UnreachablePairs {
         return vm instanceof Lockstep pair
                 && pair.vm().spec().isMirrored()
                 && members(pair)
-                        .anyMatch(member -> RunRights.isHeldBy(member, server.name(), server.incarnation()))
+                        .anyMatch(member ->
+                                RunRights.isHeldBy(member, server.name(), server.incarnation()))
                 && peer(pair, server.name()).filter(isPeerUnreachable).isPresent();
     }
 

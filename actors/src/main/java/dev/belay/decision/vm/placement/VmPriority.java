@@ -12,9 +12,9 @@ import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.Comparator;
@@ -39,7 +39,8 @@ public final class VmPriority {
      * Returns the VM's claim on free memory. A VM has a claim if it needs a server now or soon
      * will.
      */
-    public static Optional<MemoryClaim> memoryClaim(VmState state, Optional<DisarmPeriod> disarmPeriod) {
+    public static Optional<MemoryClaim> memoryClaim(
+            VmState state, Optional<DisarmPeriod> disarmPeriod) {
         return memoryClaim(state)
                 .map(claim ->
                         state instanceof Present present
@@ -74,7 +75,8 @@ public final class VmPriority {
             case FailingOver s -> memoryClaim(s, List.of(s.lostReplica().server()));
             // The VM is stopping in order to restart on another server, so that memory must stay
             // free.
-            case VmState.Stopping s when s.restartElsewhere() -> memoryClaim(s, List.of(s.runRight().server()));
+            case VmState.Stopping s when s.restartElsewhere() ->
+                    memoryClaim(s, List.of(s.runRight().server()));
             case VmState.Absent _,
                     VmState.Stopped _,
                     VmState.Starting _,
@@ -89,7 +91,8 @@ public final class VmPriority {
         };
     }
 
-    private static Optional<MemoryClaim> memoryClaim(Present state, List<ServerName> excludedServers) {
+    private static Optional<MemoryClaim> memoryClaim(
+            Present state, List<ServerName> excludedServers) {
         var vm = state.vm();
         var spec = vm.spec();
         boolean awaitsStartOrder =
@@ -116,11 +119,15 @@ public final class VmPriority {
         var placement = vm.spec().placement();
         return vm.upToDateServers().isEmpty()
                 ? placement
-                : new Placement(List.copyOf(vm.upToDateServers()), placement.prefer(), placement.avoid());
+                : new Placement(
+                        List.copyOf(vm.upToDateServers()), placement.prefer(), placement.avoid());
     }
 
     private static List<ServerName> refusingServers(List<PlacementRefusal> refusals) {
-        return refusals.stream().filter(PlacementRefusal::reportedByServer).map(PlacementRefusal::server).toList();
+        return refusals.stream()
+                .filter(PlacementRefusal::reportedByServer)
+                .map(PlacementRefusal::server)
+                .toList();
     }
 
     /** Returns a refusal if the needed memory must be left for a higher-priority VM. */
@@ -143,7 +150,9 @@ public final class VmPriority {
                 .filter(claim -> !claim.vm().equals(spec.name()))
                 .filter(claim -> !claim.excludedServers().contains(server.name()))
                 .filter(claim ->
-                        ServerEligibility.ineligibilityReason(claim.placement(), claim.memoryMiB(), server).isEmpty())
+                        ServerEligibility.ineligibilityReason(
+                                        claim.placement(), claim.memoryMiB(), server)
+                                .isEmpty())
                 .mapToInt(MemoryClaim::memoryMiB)
                 .sum();
     }
@@ -166,7 +175,8 @@ public final class VmPriority {
                                         .thenComparing(claim -> claim.vm().value()))
                         .toList();
         for (var claim : claims) {
-            if (ServerEligibility.ineligibilityReason(claim.placement(), claim.memoryMiB(), server).isPresent()
+            if (ServerEligibility.ineligibilityReason(claim.placement(), claim.memoryMiB(), server)
+                            .isPresent()
                     || claim.memoryMiB() > freeMiB) {
                 continue;
             }

@@ -3,10 +3,10 @@ package dev.belay.decision.vm.state;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -42,9 +42,13 @@ public final class DiskChange {
         newDiskNames = new ArrayList<>(vm.diskHistory().newDiskNames());
         unwrittenDiskNames = findUnwrittenDisks(vm);
         orphanedDisks = new ArrayList<>(vm.diskHistory().orphanedDisks());
-        upToDateServers = Optional.of(vm.upToDateServers()).filter(servers -> !servers.isEmpty() && retainsPersistentDisk());
+        upToDateServers =
+                Optional.of(vm.upToDateServers())
+                        .filter(servers -> !servers.isEmpty() && retainsPersistentDisk());
         for (var disk : mirroredDisks(vm.spec())) {
-            findMirroredDisk(newSpec, disk.name()).ifPresentOrElse(newDisk -> validateModification(disk, newDisk), () -> detach(disk));
+            findMirroredDisk(newSpec, disk.name())
+                    .ifPresentOrElse(
+                            newDisk -> validateModification(disk, newDisk), () -> detach(disk));
         }
         for (var disk : mirroredDisks(newSpec)) {
             if (findMirroredDisk(vm.spec(), disk.name()).isEmpty()) {
@@ -60,7 +64,9 @@ public final class DiskChange {
     static Vm apply(Vm vm, VmSpec newSpec) {
         var change = new DiskChange(vm, newSpec);
         return vm.withSpecAndDisks(
-                newSpec, change.upToDateServers.orElse(Set.of()), vm.diskHistory().withDisks(change.newDiskNames, change.orphanedDisks));
+                newSpec,
+                change.upToDateServers.orElse(Set.of()),
+                vm.diskHistory().withDisks(change.newDiskNames, change.orphanedDisks));
     }
 
     /** Returns the reason why the disk change is not allowed, or empty if it is valid. */
@@ -83,7 +89,9 @@ public final class DiskChange {
      * next start creates new disks (safety.md 29).
      */
     static Vm revert(Vm vm) {
-        var diskHistory = new DiskHistory(vm.epoch(), false).withDisks(List.of(), orphanedDisksAfterDeletion(vm));
+        var diskHistory =
+                new DiskHistory(vm.epoch(), false)
+                        .withDisks(List.of(), orphanedDisksAfterDeletion(vm));
         return vm.withSpecAndDisks(vm.intent().revert().orElseThrow().spec(), Set.of(), diskHistory)
                 .withDesiredState(DesiredState.STOPPED, false);
     }
@@ -98,7 +106,8 @@ public final class DiskChange {
         // failed start may have moved them to this VM's name. A later request to inherit them
         // therefore checks where the files are.
         boolean isInheritancePending =
-                vm.diskHistory().inheritance().isPresent() && !vm.epoch().isAfter(vm.diskHistory().predecessorEpoch());
+                vm.diskHistory().inheritance().isPresent()
+                        && !vm.epoch().isAfter(vm.diskHistory().predecessorEpoch());
         return disks.isEmpty() || vm.upToDateServers().isEmpty() || isInheritancePending
                 ? vm.diskHistory().orphanedDisks()
                 : Stream.concat(
@@ -121,8 +130,10 @@ public final class DiskChange {
         var newDiskNames = vm.diskHistory().newDiskNames();
         boolean mayHaveRun =
                 !vm.upToDateServers().isEmpty()
-                        && vm.spec().disks().stream().noneMatch(disk -> disk.kind() == DiskKind.LOCAL)
-                        && mirroredDisks(vm.spec()).stream().allMatch(disk -> newDiskNames.contains(disk.name()));
+                        && vm.spec().disks().stream()
+                                .noneMatch(disk -> disk.kind() == DiskKind.LOCAL)
+                        && mirroredDisks(vm.spec()).stream()
+                                .allMatch(disk -> newDiskNames.contains(disk.name()));
         return mayHaveRun ? List.of() : newDiskNames;
     }
 
@@ -143,20 +154,27 @@ public final class DiskChange {
                                 : disk.kind() == DiskKind.LOCAL
                                         && vm.spec().disks().stream()
                                                 .filter(oldDisk -> oldDisk.kind() == DiskKind.LOCAL)
-                                                .anyMatch(oldDisk -> oldDisk.path().equals(disk.path())));
+                                                .anyMatch(oldDisk ->
+                                                        oldDisk.path().equals(disk.path())));
     }
 
     private void detach(DiskSpec disk) {
         newDiskNames.remove(disk.name());
         if (!unwrittenDiskNames.contains(disk.name()) && !vm.upToDateServers().isEmpty()) {
-            orphanedDisks.addFirst(new OrphanedDisks(List.of(disk), vm.upToDateServers(), vm.diskHistory().ownedEpochs(vm.epoch()), true));
+            orphanedDisks.addFirst(
+                    new OrphanedDisks(
+                            List.of(disk),
+                            vm.upToDateServers(),
+                            vm.diskHistory().ownedEpochs(vm.epoch()),
+                            true));
         }
     }
 
     private void attach(DiskSpec disk) {
         var detachedDisk =
                 orphanedDisks.stream()
-                        .filter(orphaned -> orphaned.detached() && vm.diskHistory().owns(orphaned.lastEpoch()))
+                        .filter(orphaned ->
+                                orphaned.detached() && vm.diskHistory().owns(orphaned.lastEpoch()))
                         .filter(orphaned -> orphaned.disks().getFirst().name().equals(disk.name()))
                         .findFirst();
         if (detachedDisk.isEmpty()) {
@@ -212,8 +230,10 @@ public final class DiskChange {
      * could never start.
      */
     private Optional<String> placementConflict() {
-        return upToDateServers.filter(servers ->
-                        !servers.isEmpty() && servers.stream().noneMatch(newSpec.placement()::allows))
+        return upToDateServers
+                .filter(servers ->
+                        !servers.isEmpty()
+                                && servers.stream().noneMatch(newSpec.placement()::allows))
                 .map(servers ->
                         "The VM's up-to-date disks are on %s, which placement.only excludes"
                                 .formatted(joinNames(servers)));

@@ -4,7 +4,6 @@ import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -15,6 +14,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
@@ -121,7 +121,8 @@ public final class RunRights {
                     isHeldBy(runRight, newer.server(), newer.incarnation())
                             && newer.epoch().isAfter(runRight.epoch());
             case VmInput.FenceProved fenceProved ->
-                    proofCovers(fenceProved, runRight) && fenceProved.proof().kind() != FencingProof.Kind.LEASE;
+                    proofCovers(fenceProved, runRight)
+                            && fenceProved.proof().kind() != FencingProof.Kind.LEASE;
             default -> false;
         };
     }

@@ -1,17 +1,17 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.model.WireName;
-import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
-import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Instant;
@@ -32,6 +32,7 @@ import java.util.stream.Stream;
  *
  * <p>This record is stored in every snapshot. Add any new record component at the end, also in the
  * nested records. {@link #create} supplies its value for VMs that predate it.
+ *
  * @param epoch the sequence number of the latest run right
  * @param problem the most recent problem, until the VM recovers
  * @param jobs the long-running jobs that are reading the VM's disks
@@ -64,9 +65,10 @@ public record Vm(
 
     /**
      * What the user has requested for the VM.
+     *
      * @param migrationTarget the server to migrate to; cleared when the VM arrives there or stops
      * @param growing whether the running replica may still have to enlarge its disks to the sizes
-     * in {@code spec}
+     *     in {@code spec}
      */
     @RecordBuilder
     public record Intent(
@@ -77,7 +79,11 @@ public record Vm(
             boolean growing,
             Optional<Revert> revert)
             implements VmIntentBuilder.With {
-        public Intent(VmSpec spec, DesiredState desired, boolean deleting, Optional<ServerName> migrationTarget) {
+        public Intent(
+                VmSpec spec,
+                DesiredState desired,
+                boolean deleting,
+                Optional<ServerName> migrationTarget) {
             this(spec, desired, deleting, migrationTarget, false, Optional.empty());
         }
     }
@@ -85,6 +91,7 @@ public record Vm(
     /**
      * A request to roll the VM's disks back to an earlier state. It takes effect once the VM has
      * stopped.
+     *
      * @param spec contains the images from which the mirrored disks are recreated
      * @param start whether the VM starts afterward
      */
@@ -92,6 +99,7 @@ public record Vm(
 
     /**
      * The VM's failures and failovers.
+     *
      * @param failures the number of consecutive failures without a stable run between them
      * @param failover the failover in progress
      * @param reports the last twenty completed failovers, newest last
@@ -107,14 +115,18 @@ public record Vm(
 
     /**
      * The location and history of the VM's disks.
+     *
      * @param upToDateServers the servers with up-to-date copies of the mirrored disks, or the
-     * server with the local disk. Empty if the VM has no such disks or has never run. During a
-     * start, this set stays unchanged until the guest may have run
+     *     server with the local disk. Empty if the VM has no such disks or has never run. During a
+     *     start, this set stays unchanged until the guest may have run
      * @param diskHistory records whether the guest has ever run. If it has, the disks must exist on
-     * each up-to-date server
+     *     each up-to-date server
      */
     @RecordBuilder
-    public record DiskState(@WireName("legs") Set<ServerName> upToDateServers, @WireName("past") DiskHistory diskHistory) implements VmDiskStateBuilder.With {
+    public record DiskState(
+            @WireName("legs") Set<ServerName> upToDateServers,
+            @WireName("past") DiskHistory diskHistory)
+            implements VmDiskStateBuilder.With {
         public DiskState {
             upToDateServers = sortedByName(upToDateServers);
         }
@@ -129,13 +141,17 @@ public record Vm(
 
     /**
      * The VM's additional replicas on other servers.
+     *
      * @param mirror the replica that keeps a copy of the mirrored disks if the VM does not use
-     * lockstep. It receives every write before the write is acknowledged to the guest
+     *     lockstep. It receives every write before the write is acknowledged to the guest
      * @param terminatingReplicas replicas that were dropped from a pair but may still be running.
-     * Their requests to continue alone are ignored, and they are never promoted
+     *     Their requests to continue alone are ignored, and they are never promoted
      */
     @RecordBuilder
-    public record PeerState(@WireName("pursuit") SecondarySearch secondarySearch, Optional<RunRight> mirror, @WireName("ending") List<RunRight> terminatingReplicas)
+    public record PeerState(
+            @WireName("pursuit") SecondarySearch secondarySearch,
+            Optional<RunRight> mirror,
+            @WireName("ending") List<RunRight> terminatingReplicas)
             implements VmPeerStateBuilder.With {
         public PeerState {
             terminatingReplicas = List.copyOf(terminatingReplicas);
@@ -147,8 +163,9 @@ public record Vm(
 
     /**
      * The state of the search for a server that can host the VM's secondary or mirror.
+     *
      * @param failures the number of consecutive failed pairings. A lockstep pair must be stable for
-     * a while before the count is reset
+     *     a while before the count is reset
      * @param refusals why each server refused at the last attempt
      */
     public record SecondarySearch(int failures, List<PlacementRefusal> refusals) {
@@ -161,6 +178,7 @@ public record Vm(
 
     /**
      * Returns a new VM.
+     *
      * @param lastEpoch the latest epoch of an earlier VM with the same name
      */
     public static Vm create(VmSpec spec, DesiredState desired, Epoch lastEpoch) {
@@ -169,14 +187,18 @@ public record Vm(
 
     /**
      * Returns a new VM whose name was used before.
+     *
      * @param orphanedDisks the disks that earlier VMs with this name left behind
      */
-    static Vm create(VmSpec spec, DesiredState desired, Epoch lastEpoch, List<OrphanedDisks> orphanedDisks) {
+    static Vm create(
+            VmSpec spec, DesiredState desired, Epoch lastEpoch, List<OrphanedDisks> orphanedDisks) {
         return new Vm(
                 new Intent(spec, desired, false, Optional.empty()),
                 lastEpoch,
                 new FailureHistory(0, 0, Optional.empty(), List.of()),
-                new DiskState(Set.of(), new DiskHistory(lastEpoch, false).withDisks(List.of(), orphanedDisks)),
+                new DiskState(
+                        Set.of(),
+                        new DiskHistory(lastEpoch, false).withDisks(List.of(), orphanedDisks)),
                 new PeerState(SecondarySearch.NONE, Optional.empty(), List.of()),
                 Optional.empty());
     }
@@ -300,7 +322,8 @@ public record Vm(
     }
 
     public Vm with(ProtectionLevel level) {
-        return assumingLevel(level).withPeerState(peerState.withSecondarySearch(SecondarySearch.NONE));
+        return assumingLevel(level)
+                .withPeerState(peerState.withSecondarySearch(SecondarySearch.NONE));
     }
 
     /**
@@ -312,7 +335,13 @@ public record Vm(
 
     public Vm withDesiredState(DesiredState desired, boolean deleting) {
         return withIntent(
-                new Intent(spec(), desired, deleting, Optional.empty(), isGrowing(), Optional.empty()));
+                new Intent(
+                        spec(),
+                        desired,
+                        deleting,
+                        Optional.empty(),
+                        isGrowing(),
+                        Optional.empty()));
     }
 
     // --- Epoch, failures and failovers ---
@@ -337,8 +366,11 @@ public record Vm(
     Vm withCompletedFailover(Failover report) {
         var allReports = new ArrayList<>(reports());
         allReports.add(report);
-        var recentReports = allReports.subList(Math.max(0, allReports.size() - MAX_FAILOVER_REPORTS), allReports.size());
-        return withFailureHistory(new FailureHistory(failures(), failoverCount(), Optional.empty(), recentReports));
+        var recentReports =
+                allReports.subList(
+                        Math.max(0, allReports.size() - MAX_FAILOVER_REPORTS), allReports.size());
+        return withFailureHistory(
+                new FailureHistory(failures(), failoverCount(), Optional.empty(), recentReports));
     }
 
     // --- Disks ---
@@ -400,11 +432,16 @@ public record Vm(
     public Vm withTerminatingReplica(RunRight runRight) {
         return terminatingReplicas().contains(runRight)
                 ? this
-                : withTerminatingReplicas(Stream.concat(terminatingReplicas().stream(), Stream.of(runRight)).toList());
+                : withTerminatingReplicas(
+                        Stream.concat(terminatingReplicas().stream(), Stream.of(runRight))
+                                .toList());
     }
 
     Vm withoutTerminatingReplica(RunRight runRight) {
-        return withTerminatingReplicas(terminatingReplicas().stream().filter(replica -> !replica.equals(runRight)).toList());
+        return withTerminatingReplicas(
+                terminatingReplicas().stream()
+                        .filter(replica -> !replica.equals(runRight))
+                        .toList());
     }
 
     private Vm withTerminatingReplicas(List<RunRight> replicas) {
@@ -412,6 +449,7 @@ public record Vm(
     }
 
     public Vm withSecondarySearch(int consecutiveFailures, List<PlacementRefusal> refusals) {
-        return withPeerState(peerState.withSecondarySearch(new SecondarySearch(consecutiveFailures, refusals)));
+        return withPeerState(
+                peerState.withSecondarySearch(new SecondarySearch(consecutiveFailures, refusals)));
     }
 }

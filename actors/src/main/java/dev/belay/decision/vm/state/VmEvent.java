@@ -1,21 +1,21 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.model.WireName;
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.GuardedEvent;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
@@ -33,19 +33,25 @@ public sealed interface VmEvent extends JournalEvent {
 
     /**
      * The newly created VM took over the mirrored disks of an earlier VM.
+     *
      * @param from the earlier VM's name, if it differs
      */
-    record DisksInherited(Instant at, @WireName("remains") OrphanedDisks orphanedDisks, Optional<VmName> from) implements VmEvent {}
+    record DisksInherited(
+            Instant at, @WireName("remains") OrphanedDisks orphanedDisks, Optional<VmName> from)
+            implements VmEvent {}
 
     /**
      * The VM's spec was replaced. A running guest sees only the changes that can be applied live.
      */
     record SpecChanged(Instant at, VmSpec spec) implements VmEvent {}
 
-    @WireName("DesireChanged") record DesiredStateChanged(Instant at, DesiredState desired, boolean deleting) implements VmEvent {}
+    @WireName("DesireChanged")
+    record DesiredStateChanged(Instant at, DesiredState desired, boolean deleting)
+            implements VmEvent {}
 
     /** A migration to the given server was requested. An empty target withdraws the request. */
-    @WireName("MoveAsked") record MigrationRequested(Instant at, Optional<ServerName> to) implements VmEvent {}
+    @WireName("MoveAsked")
+    record MigrationRequested(Instant at, Optional<ServerName> to) implements VmEvent {}
 
     /** The user asked to power off the VM and roll its disks back to the images in {@code spec}. */
     record RevertRequested(Instant at, VmSpec spec, boolean start) implements VmEvent {}
@@ -70,6 +76,7 @@ public sealed interface VmEvent extends JournalEvent {
 
     /**
      * A server was asked to host the VM.
+     *
      * @param refusals the refusals so far, possibly including an earlier refusal by the candidate
      */
     record PlacementTried(Instant at, ServerName candidate, List<PlacementRefusal> refusals)
@@ -89,7 +96,9 @@ public sealed interface VmEvent extends JournalEvent {
      * A server was granted the right to run the VM. Committing this event is the atomic
      * test-and-set that prevents the VM from running twice.
      */
-    @WireName("RightGranted") record RunRightGranted(Instant at, @WireName("right") RunRight runRight) implements VmEvent, GuardedEvent {
+    @WireName("RightGranted")
+    record RunRightGranted(Instant at, @WireName("right") RunRight runRight)
+            implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
             return List.of(new JournalGuard.Grants(runRight.server(), runRight.incarnation()));
@@ -99,11 +108,15 @@ public sealed interface VmEvent extends JournalEvent {
     /**
      * A server was asked to reserve capacity: memory for a secondary or a migration, or disk space
      * for a mirror.
+     *
      * @param firstStageOverride the first sync stage, if it is not the default for the VM's
-     * protection level
+     *     protection level
      */
     record PairingTried(
-            Instant at, ServerName candidate, List<PlacementRefusal> refusals, @WireName("instead") Optional<SyncStage> firstStageOverride)
+            Instant at,
+            ServerName candidate,
+            List<PlacementRefusal> refusals,
+            @WireName("instead") Optional<SyncStage> firstStageOverride)
             implements VmEvent {
         public PairingTried {
             refusals = List.copyOf(refusals);
@@ -115,7 +128,8 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /** No second server is available, so the VM stays on a single server for now. */
-    @WireName("NoPartnerFound") record NoPeerFound(Instant at, List<PlacementRefusal> refusals) implements VmEvent {
+    @WireName("NoPartnerFound")
+    record NoPeerFound(Instant at, List<PlacementRefusal> refusals) implements VmEvent {
         public NoPeerFound {
             refusals = List.copyOf(refusals);
         }
@@ -132,7 +146,8 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    @WireName("RaiseProgressed") record SyncProgressed(Instant at, RunRight secondary, SyncStage stage, int percent)
+    @WireName("RaiseProgressed")
+    record SyncProgressed(Instant at, RunRight secondary, SyncStage stage, int percent)
             implements VmEvent {}
 
     /** From now on, both servers have all guest state that clients have observed. */
@@ -146,10 +161,17 @@ public sealed interface VmEvent extends JournalEvent {
 
     /**
      * A pair was abandoned before its sync completed, and the secondary must be terminated.
+     *
      * @param skipSolo true if the primary is already standalone or is also being terminated, so
-     * that it need not be told to continue alone
+     *     that it need not be told to continue alone
      */
-    @WireName("PairEnded") record PairAborted(Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason, @WireName("plain") boolean skipSolo)
+    @WireName("PairEnded")
+    record PairAborted(
+            Instant at,
+            RunRight primary,
+            RunRight secondary,
+            @WireName("why") String reason,
+            @WireName("plain") boolean skipSolo)
             implements VmEvent {}
 
     /**
@@ -168,7 +190,12 @@ public sealed interface VmEvent extends JournalEvent {
      * A write failed on the primary's local disks and has not been acknowledged to the guest yet.
      * The local disks are now outdated, and the guest continues on the mirror's copy.
      */
-    @WireName("OwnDiskLeft") record LocalDisksOutdated(Instant at, RunRight primary, @WireName("holder") RunRight mirror, @WireName("why") String reason)
+    @WireName("OwnDiskLeft")
+    record LocalDisksOutdated(
+            Instant at,
+            RunRight primary,
+            @WireName("holder") RunRight mirror,
+            @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -177,7 +204,11 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /** The primary has stopped writing. Both copies contain all acknowledged writes. */
-    record MirrorEnded(Instant at, RunRight primary, @WireName("holder") RunRight mirror, @WireName("why") String reason)
+    record MirrorEnded(
+            Instant at,
+            RunRight primary,
+            @WireName("holder") RunRight mirror,
+            @WireName("why") String reason)
             implements VmEvent {}
 
     /**
@@ -198,49 +229,83 @@ public sealed interface VmEvent extends JournalEvent {
      * Both servers of a pair were lost. The secondary is abandoned, and the VM restarts from either
      * disk copy once the primary is proved to have terminated.
      */
-    record PairLost(Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason)
+    record PairLost(
+            Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason)
             implements VmEvent {}
 
     /** A replica has terminated after it was dropped from its pair. */
-    record LoserEnded(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason) implements VmEvent {}
+    record LoserEnded(
+            Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason)
+            implements VmEvent {}
 
-    record VmStarted(Instant at, @WireName("right") RunRight runRight, String detail) implements VmEvent {}
+    record VmStarted(Instant at, @WireName("right") RunRight runRight, String detail)
+            implements VmEvent {}
 
-    record StopBegan(Instant at, @WireName("right") RunRight runRight, boolean kill, @WireName("elsewhere") boolean restartElsewhere, @WireName("why") String reason)
+    record StopBegan(
+            Instant at,
+            @WireName("right") RunRight runRight,
+            boolean kill,
+            @WireName("elsewhere") boolean restartElsewhere,
+            @WireName("why") String reason)
             implements VmEvent {}
 
     /**
      * The replica has terminated.
+     *
      * @param failed whether the termination was unintended
      */
-    record ReplicaEnded(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason, boolean failed)
+    record ReplicaEnded(
+            Instant at,
+            @WireName("right") RunRight runRight,
+            @WireName("why") String reason,
+            boolean failed)
             implements VmEvent {}
 
     /**
      * The replica terminated before its guest ran, so the set of up-to-date disk copies is
      * unchanged.
+     *
      * @param failed whether the termination was unintended
      */
-    record StartFailed(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason, boolean failed) implements VmEvent {}
+    record StartFailed(
+            Instant at,
+            @WireName("right") RunRight runRight,
+            @WireName("why") String reason,
+            boolean failed)
+            implements VmEvent {}
 
     /** The guest powered itself off, and the VM stays stopped. */
-    @WireName("GuestSwitchedOff") record GuestPoweredOff(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
+    @WireName("GuestSwitchedOff")
+    record GuestPoweredOff(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
 
     /**
      * The guest is running but unusable, or is paused and waiting.
+     *
      * @param description the text that is displayed to users after the VM's name
      */
-    @WireName("TroubleBegan") record ProblemBegan(Instant at, @WireName("right") RunRight runRight, @WireName("what") String description) implements VmEvent {}
+    @WireName("TroubleBegan")
+    record ProblemBegan(
+            Instant at, @WireName("right") RunRight runRight, @WireName("what") String description)
+            implements VmEvent {}
 
     /** The guest has recovered. */
-    @WireName("TroubleEnded") record ProblemEnded(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
+    @WireName("TroubleEnded")
+    record ProblemEnded(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
 
-    record BackOffBegan(Instant at, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay) implements VmEvent {}
+    record BackOffBegan(
+            Instant at, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay)
+            implements VmEvent {}
 
     /** The VM has run long enough for its count of consecutive failures to be reset. */
-    @WireName("VmSettled") record VmStabilized(Instant at, Epoch epoch) implements VmEvent {}
+    @WireName("VmSettled")
+    record VmStabilized(Instant at, Epoch epoch) implements VmEvent {}
 
-    record FailoverBegan(Instant at, int number, String cause, @WireName("lost") RunRight lostReplica, boolean fencing)
+    record FailoverBegan(
+            Instant at,
+            int number,
+            String cause,
+            @WireName("lost") RunRight lostReplica,
+            boolean fencing)
             implements VmEvent {}
 
     record FailoverAdvanced(Instant at, List<Step> steps) implements VmEvent {
@@ -250,7 +315,8 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /** Fencing has proved that the lost replica is no longer running. */
-    record LossProved(Instant at, @WireName("lost") RunRight lostReplica, FencingProof proof) implements VmEvent {}
+    record LossProved(Instant at, @WireName("lost") RunRight lostReplica, FencingProof proof)
+            implements VmEvent {}
 
     record FailoverEnded(Instant at, Failover report) implements VmEvent {}
 

@@ -1,12 +1,11 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.vm.state.Vm.Problem;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -17,6 +16,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
@@ -47,8 +47,9 @@ public final class VmEventHandler {
 
     /**
      * Returns the state after the event.
+     *
      * @throws IllegalStateException if the event is not valid in this state, which means that the
-     * stored history is corrupt
+     *     stored history is corrupt
      */
     public static VmState apply(VmState state, VmEvent event) {
         if (event instanceof VmEvent.VmCreated(_, var spec, var desired)) {
@@ -72,7 +73,8 @@ public final class VmEventHandler {
     }
 
     private static VmState retainJobs(Present state, Predicate<DiskJob> filter) {
-        return withVm(state, state.vm().withJobs(state.vm().jobs().stream().filter(filter).toList()));
+        return withVm(
+                state, state.vm().withJobs(state.vm().jobs().stream().filter(filter).toList()));
     }
 
     /** Clears the migration target once the VM has arrived there or is no longer running. */
@@ -84,7 +86,8 @@ public final class VmEventHandler {
                 switch (present) {
                     case Running _, Pairing _, Syncing _, Lockstep _, GoingSolo _ ->
                             RunRights.current(present)
-                                    .filter(runRight -> present.vm().shouldMigrateFrom(runRight.server()))
+                                    .filter(runRight ->
+                                            present.vm().shouldMigrateFrom(runRight.server()))
                                     .isPresent();
                     case Stopped _,
                             Waiting _,
@@ -95,7 +98,9 @@ public final class VmEventHandler {
                             BackingOff _ ->
                             false;
                 };
-        return isMigrationPending ? present : withVm(present, present.vm().withMigrationTarget(Optional.empty()));
+        return isMigrationPending
+                ? present
+                : withVm(present, present.vm().withMigrationTarget(Optional.empty()));
     }
 
     private static VmState applyToExistingVm(Present state, VmEvent event) {
@@ -105,10 +110,12 @@ public final class VmEventHandler {
             case VmEvent.DisksInherited(_, var orphanedDisks, var from) ->
                     withVm(
                             state,
-                            DiskChange.apply(DiskChange.withDisksOf(vm, orphanedDisks, from), vm.spec()));
+                            DiskChange.apply(
+                                    DiskChange.withDisksOf(vm, orphanedDisks, from), vm.spec()));
             case VmEvent.SpecChanged(_, var spec) -> withVm(state, DiskChange.apply(vm, spec));
             case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
-                var updatedVm = vm.withDesiredState(desired, deleting).withProblem(Optional.empty());
+                var updatedVm =
+                        vm.withDesiredState(desired, deleting).withProblem(Optional.empty());
                 yield state instanceof Stopped && desired == DesiredState.RUNNING
                         ? new Waiting(updatedVm, List.of())
                         : withVm(state, updatedVm);
@@ -130,7 +137,8 @@ public final class VmEventHandler {
                     withVm(
                             state,
                             vm.withIntent(
-                                    vm.intent().withRevert(Optional.of(new Vm.Revert(spec, start)))));
+                                    vm.intent()
+                                            .withRevert(Optional.of(new Vm.Revert(spec, start)))));
             case VmEvent.VmReverted _ -> withVm(state, DiskChange.revert(vm));
             case VmEvent.DiskJobBegan(_, var job) ->
                     withVm(
@@ -158,8 +166,10 @@ public final class VmEventHandler {
             case VmEvent.StopBegan(_, var runRight, var kill, var restartElsewhere, _) ->
                     new Stopping(vm, runRight, kill, restartElsewhere);
             case VmEvent.ReplicaEnded(var at, var runRight, var reason, var failed) ->
-                    afterReplicaEnded(vm.withPossibleWritesOn(runRight.server()), at, reason, failed);
-            case VmEvent.StartFailed(var at, _, var reason, var failed) -> afterReplicaEnded(vm, at, reason, failed);
+                    afterReplicaEnded(
+                            vm.withPossibleWritesOn(runRight.server()), at, reason, failed);
+            case VmEvent.StartFailed(var at, _, var reason, var failed) ->
+                    afterReplicaEnded(vm, at, reason, failed);
             case VmEvent.GuestPoweredOff(var at, _) ->
                     withVm(
                             state,
@@ -177,11 +187,18 @@ public final class VmEventHandler {
                                             || (vm.mirror().isEmpty() && !vm.needsSecondServer())
                                     ? vm.withFailures(0).withSecondarySearch(0, List.of())
                                     : vm.withFailures(0));
-            case VmEvent.FailoverBegan(var at, var number, var cause, var lostReplica, var fencing) -> {
+            case VmEvent.FailoverBegan(
+                            var at,
+                            var number,
+                            var cause,
+                            var lostReplica,
+                            var fencing) -> {
                 var failover =
                         vm.failover()
                                 .map(existing ->
-                                        existing.isPlanned() ? existing.asUnplanned(number, cause) : existing)
+                                        existing.isPlanned()
+                                                ? existing.asUnplanned(number, cause)
+                                                : existing)
                                 .orElseGet(() ->
                                         new Failover(
                                                 number,
@@ -191,18 +208,25 @@ public final class VmEventHandler {
                                                 at,
                                                 Optional.empty(),
                                                 List.of()));
-                var updatedVm = recordPossibleWrites(state, fencing, lostReplica).withFailover(failover);
+                var updatedVm =
+                        recordPossibleWrites(state, fencing, lostReplica).withFailover(failover);
                 yield fencing ? new FailingOver(updatedVm, lostReplica) : withVm(state, updatedVm);
             }
             case VmEvent.FailoverAdvanced(_, var steps) ->
                     withVm(
                             state,
-                            vm.failover().map(failover -> vm.withFailover(failover.withAddedSteps(steps))).orElse(vm));
+                            vm.failover()
+                                    .map(failover ->
+                                            vm.withFailover(failover.withAddedSteps(steps)))
+                                    .orElse(vm));
             case VmEvent.LossProved _ -> new Waiting(vm, List.of());
-            case VmEvent.FailoverEnded(_, var report) -> withVm(state, vm.withCompletedFailover(report));
+            case VmEvent.FailoverEnded(_, var report) ->
+                    withVm(state, vm.withCompletedFailover(report));
             case VmEvent.VmStopped _ ->
-                    new Stopped(vm.withoutBootOnce().withFailures(0).withSecondarySearch(0, List.of()));
-            case VmEvent.VmDeleted(_, var last) -> new Absent(last, DiskChange.orphanedDisksAfterDeletion(vm));
+                    new Stopped(
+                            vm.withoutBootOnce().withFailures(0).withSecondarySearch(0, List.of()));
+            case VmEvent.VmDeleted(_, var last) ->
+                    new Absent(last, DiskChange.orphanedDisksAfterDeletion(vm));
             case VmEvent.PairingTried _,
                     VmEvent.MirrorReached _,
                     VmEvent.LocalDisksOutdated _,
@@ -243,7 +267,9 @@ public final class VmEventHandler {
                 state instanceof Starting
                         || state instanceof Stopping
                         || state.vm().upToDateServers().isEmpty();
-        return fencing && isDiskLocationUncertain ? state.vm().withPossibleWritesOn(lostReplica.server()) : state.vm();
+        return fencing && isDiskLocationUncertain
+                ? state.vm().withPossibleWritesOn(lostReplica.server())
+                : state.vm();
     }
 
     private static VmState applyPairEvent(Present state, VmEvent event) {
@@ -257,18 +283,23 @@ public final class VmEventHandler {
                             refusals,
                             firstStageOverride.orElse(vm.firstSyncStage()));
             case VmEvent.NoPeerFound(_, var refusals) ->
-                    new Running(vm.withSecondarySearch(vm.secondarySearch().failures(), refusals), requireRunningReplica(state, event));
+                    new Running(
+                            vm.withSecondarySearch(vm.secondarySearch().failures(), refusals),
+                            requireRunningReplica(state, event));
             case VmEvent.PairGranted(_, var primary, var secondary) ->
                     new Syncing(
                             state instanceof Pairing s
                                     ? vm.with(secondary.epoch())
-                                            .withSecondarySearch(vm.secondarySearch().failures(), s.refusals())
+                                            .withSecondarySearch(
+                                                    vm.secondarySearch().failures(), s.refusals())
                                     : vm.with(secondary.epoch()),
                             primary,
                             secondary,
                             state instanceof Pairing s
                                     ? s.firstStage()
-                                    : vm.diskLender().isPresent() ? SyncStage.MIGRATION : vm.firstSyncStage(),
+                                    : vm.diskLender().isPresent()
+                                            ? SyncStage.MIGRATION
+                                            : vm.firstSyncStage(),
                             0);
             case VmEvent.SyncProgressed(_, var secondary, var stage, var percent) ->
                     state instanceof Syncing s && s.secondary().equals(secondary)
@@ -276,12 +307,15 @@ public final class VmEventHandler {
                             : state;
             case VmEvent.LockstepReached(_, var primary, var secondary) ->
                     new Lockstep(
-                            countLockstepAttempt(vm.withUpToDateDisksOn(primary.server(), secondary.server())),
+                            countLockstepAttempt(
+                                    vm.withUpToDateDisksOn(primary.server(), secondary.server())),
                             primary,
                             secondary);
             case VmEvent.MirrorReached(_, var primary, var mirror) ->
                     new Running(
-                            countMirrorAttempt(vm.withMirror(mirror).withUpToDateDisksOn(primary.server())), primary);
+                            countMirrorAttempt(
+                                    vm.withMirror(mirror).withUpToDateDisksOn(primary.server())),
+                            primary);
             case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) ->
                     new Running(vm.withDisksBorrowedFrom(mirror), primary);
             // During a failover, the mirror is dropped while the lost server is still being fenced.
@@ -299,13 +333,17 @@ public final class VmEventHandler {
                     new Running(
                             vm.withSecondarySearch(
                                     vm.secondarySearch().failures() + 1,
-                                    List.of(new PlacementRefusal(secondary.server(), reason, true))),
+                                    List.of(
+                                            new PlacementRefusal(
+                                                    secondary.server(), reason, true))),
                             primary);
             case VmEvent.PairAborted(_, var primary, var secondary, var reason, var skipSolo) -> {
                 var refusals = new ArrayList<>(vm.secondarySearch().refusals());
                 refusals.removeIf(refusal -> refusal.server().equals(secondary.server()));
                 refusals.add(new PlacementRefusal(secondary.server(), reason, true));
-                var updatedVm = vm.withTerminatingReplica(secondary).withSecondarySearch(vm.secondarySearch().failures() + 1, refusals);
+                var updatedVm =
+                        vm.withTerminatingReplica(secondary)
+                                .withSecondarySearch(vm.secondarySearch().failures() + 1, refusals);
                 yield skipSolo
                         ? new Running(updatedVm, primary)
                         : new GoingSolo(updatedVm, primary, secondary);
@@ -322,7 +360,8 @@ public final class VmEventHandler {
             case VmEvent.SoloReached(_, var winner) -> new Running(vm, winner);
             case VmEvent.PairLost(_, var primary, var secondary, _) ->
                     new Running(vm.withTerminatingReplica(secondary), primary);
-            case VmEvent.LoserEnded(_, var runRight, _) -> withVm(state, vm.withoutTerminatingReplica(runRight));
+            case VmEvent.LoserEnded(_, var runRight, _) ->
+                    withVm(state, vm.withoutTerminatingReplica(runRight));
             default -> throw corruptHistory(state, event);
         };
     }
@@ -333,7 +372,9 @@ public final class VmEventHandler {
      */
     private static Vm capPairingFailures(Vm vm) {
         var search = vm.secondarySearch();
-        return search.failures() > MAX_CARRIED_OVER_FAILURES ? vm.withSecondarySearch(MAX_CARRIED_OVER_FAILURES, search.refusals()) : vm;
+        return search.failures() > MAX_CARRIED_OVER_FAILURES
+                ? vm.withSecondarySearch(MAX_CARRIED_OVER_FAILURES, search.refusals())
+                : vm;
     }
 
     /**
@@ -342,7 +383,9 @@ public final class VmEventHandler {
      * that reached lockstep once is likely to reach it again.
      */
     private static Vm countLockstepAttempt(Vm vm) {
-        return vm.withSecondarySearch(Math.min(vm.secondarySearch().failures() + 1, MAX_CARRIED_OVER_FAILURES), List.of());
+        return vm.withSecondarySearch(
+                Math.min(vm.secondarySearch().failures() + 1, MAX_CARRIED_OVER_FAILURES),
+                List.of());
     }
 
     /**
@@ -351,7 +394,10 @@ public final class VmEventHandler {
      */
     private static Vm countMirrorAttempt(Vm vm) {
         return vm.withSecondarySearch(
-                Math.max(vm.secondarySearch().failures(), countLockstepAttempt(vm).secondarySearch().failures()), List.of());
+                Math.max(
+                        vm.secondarySearch().failures(),
+                        countLockstepAttempt(vm).secondarySearch().failures()),
+                List.of());
     }
 
     private static RunRight requireRunningReplica(Present state, VmEvent event) {
@@ -369,7 +415,8 @@ public final class VmEventHandler {
             case Placing s -> new Placing(vm, s.candidate(), s.refusals());
             case Starting s -> new Starting(vm, s.runRight());
             case Running s -> new Running(vm, s.runRight());
-            case Pairing s -> new Pairing(vm, s.runRight(), s.candidate(), s.refusals(), s.firstStage());
+            case Pairing s ->
+                    new Pairing(vm, s.runRight(), s.candidate(), s.refusals(), s.firstStage());
             case Syncing s -> new Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
             case Lockstep s -> new Lockstep(vm, s.primary(), s.secondary());
             case GoingSolo s -> new GoingSolo(vm, s.winner(), s.loser());

@@ -1,12 +1,12 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.model.WireName;
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.SyncStage;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.util.List;
 
@@ -17,10 +17,14 @@ import java.util.List;
 public sealed interface VmState {
     /**
      * No VM has this name.
+     *
      * @param lastEpoch the latest epoch of an earlier VM with this name; epochs are never reused
      * @param orphanedDisks the disks that earlier VMs left behind, latest first
      */
-    record Absent(@WireName("last") Epoch lastEpoch, @WireName("remains") List<OrphanedDisks> orphanedDisks) implements VmState {
+    record Absent(
+            @WireName("last") Epoch lastEpoch,
+            @WireName("remains") List<OrphanedDisks> orphanedDisks)
+            implements VmState {
         public Absent {
             orphanedDisks = List.copyOf(orphanedDisks);
         }
@@ -46,7 +50,8 @@ public sealed interface VmState {
     }
 
     /** A server has been asked to reserve memory for the VM. */
-    record Placing(Vm vm, ServerName candidate, List<PlacementRefusal> refusals) implements Present {
+    record Placing(Vm vm, ServerName candidate, List<PlacementRefusal> refusals)
+            implements Present {
         public Placing {
             refusals = List.copyOf(refusals);
         }
@@ -60,17 +65,23 @@ public sealed interface VmState {
 
     /**
      * The VM is running, and a second server has been asked to reserve capacity for a replica.
+     *
      * @param firstStage the stage at which the sync will begin
      */
     record Pairing(
-            Vm vm, @WireName("right") RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals, @WireName("first") SyncStage firstStage)
+            Vm vm,
+            @WireName("right") RunRight runRight,
+            ServerName candidate,
+            List<PlacementRefusal> refusals,
+            @WireName("first") SyncStage firstStage)
             implements Present {
         public Pairing {
             refusals = List.copyOf(refusals);
         }
 
         /** Uses the first sync stage of the VM's protection level. */
-        public Pairing(Vm vm, RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals) {
+        public Pairing(
+                Vm vm, RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals) {
             this(vm, runRight, candidate, refusals, vm.firstSyncStage());
         }
 
@@ -100,14 +111,22 @@ public sealed interface VmState {
     record GoingSolo(Vm vm, RunRight winner, RunRight loser) implements Present {}
 
     /** The VM is being stopped. Afterward, its desired state determines whether it starts again. */
-    record Stopping(Vm vm, @WireName("right") RunRight runRight, boolean kill, @WireName("elsewhere") boolean restartElsewhere) implements Present {}
+    record Stopping(
+            Vm vm,
+            @WireName("right") RunRight runRight,
+            boolean kill,
+            @WireName("elsewhere") boolean restartElsewhere)
+            implements Present {}
 
     /** The VM's server is lost, and the VM waits for proof that the server no longer runs it. */
     record FailingOver(Vm vm, @WireName("lost") RunRight lostReplica) implements Present {}
 
     /**
      * The VM failed and will restart on the same server after a delay.
+     *
      * @param lastRunRight identifies the replica that terminated
      */
-    record BackingOff(Vm vm, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay) implements Present {}
+    record BackingOff(
+            Vm vm, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay)
+            implements Present {}
 }

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.time.Instant;
@@ -54,7 +54,9 @@ class DrillPlanStateMachineTest {
             var dueServer = state.dueServer(now, SERVERS);
             if (dueServer.isPresent()) {
                 submit(now, new DrillPlanInput.BeginDrill(dueServer.get(), SERVERS));
-                submit(now.plusSeconds(90), new DrillPlanInput.RecordDrillResult(dueServer.get(), verdict, "done"));
+                submit(
+                        now.plusSeconds(90),
+                        new DrillPlanInput.RecordDrillResult(dueServer.get(), verdict, "done"));
                 startedDrills.add(
                         now.atZone(ZoneId.of("Europe/Berlin")).toLocalDateTime()
                                 + " "
@@ -101,7 +103,9 @@ class DrillPlanStateMachineTest {
         assertThat(submit(now.plusSeconds(1), new DrillPlanInput.BeginDrill(BRAVO, SERVERS)))
                 .as("another server on the same day")
                 .isInstanceOf(Rejected.class);
-        assertThat(state.lastDrillOf(ALPHA)).map(DrillPlan.LastDrill::verdict).contains(Verdict.UNKNOWN);
+        assertThat(state.lastDrillOf(ALPHA))
+                .map(DrillPlan.LastDrill::verdict)
+                .contains(Verdict.UNKNOWN);
     }
 
     @Test
@@ -143,7 +147,9 @@ class DrillPlanStateMachineTest {
         submit(
                 inBerlin("2026-10-13T03:02"),
                 new DrillPlanInput.RecordDrillResult(ALPHA, Verdict.AS_FORECAST, "done"));
-        assertThat(state.lastDrillOf(ALPHA)).get().matches(lastDrill -> !lastDrill.needsAttention());
+        assertThat(state.lastDrillOf(ALPHA))
+                .get()
+                .matches(lastDrill -> !lastDrill.needsAttention());
     }
 
     @Test
@@ -153,7 +159,10 @@ class DrillPlanStateMachineTest {
                         new TimeOfDay(24, 0, "UTC", false),
                         new TimeOfDay(3, 60, "UTC", false),
                         new TimeOfDay(3, 0, "Europe/Nowhere", false))) {
-            assertThat(submit(Instant.EPOCH, new DrillPlanInput.PlanDrills(Optional.of(invalidTime))))
+            assertThat(
+                            submit(
+                                    Instant.EPOCH,
+                                    new DrillPlanInput.PlanDrills(Optional.of(invalidTime))))
                     .isInstanceOf(Rejected.class);
         }
     }

@@ -1,8 +1,10 @@
 package dev.belay.decision.vm.explanation;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
@@ -10,23 +12,21 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.WEB;
+import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.runRight;
 import static dev.belay.decision.Samples.vm;
-import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.vmInFailover;
 import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Failover;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.server.ServerExplanation;
-import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerState.Reservation;
+import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -48,7 +48,8 @@ class VmEvacuationStatusTest {
     private static final RunRight PRIMARY_ON_BETA = runRight(E7, BETA, I1);
     private static final RunRight SECONDARY_ON_ALPHA = runRight(E8, ALPHA, I2);
 
-    private static List<VmEvacuationStatus> statuses(ServerState.Registered server, Present... vms) {
+    private static List<VmEvacuationStatus> statuses(
+            ServerState.Registered server, Present... vms) {
         return VmEvacuationStatus.of(
                 server,
                 new ServerState.Maintenance(AT, false),
@@ -64,10 +65,12 @@ class VmEvacuationStatusTest {
                         new VmState.Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of()),
                         "reserving memory on server beta for the migration"),
                 Arguments.of(
-                        new VmState.Syncing(pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0),
+                        new VmState.Syncing(
+                                pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0),
                         "live-migrating to server beta"),
                 Arguments.of(
-                        new VmState.Syncing(pairedVm, PRIMARY_ON_BETA, SECONDARY_ON_ALPHA, SyncStage.DISKS, 0),
+                        new VmState.Syncing(
+                                pairedVm, PRIMARY_ON_BETA, SECONDARY_ON_ALPHA, SyncStage.DISKS, 0),
                         "stopping its secondary on this server"),
                 Arguments.of(
                         new VmState.Lockstep(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
@@ -82,7 +85,9 @@ class VmEvacuationStatusTest {
                 Arguments.of(
                         new VmState.Stopping(enabledVm(), ALPHA_REPLICA, false, true),
                         "shutting down to restart on another server"),
-                Arguments.of(new VmState.Stopping(stoppedVm, ALPHA_REPLICA, false, false), "shutting down"),
+                Arguments.of(
+                        new VmState.Stopping(stoppedVm, ALPHA_REPLICA, false, false),
+                        "shutting down"),
                 Arguments.of(
                         new VmState.BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1)),
                         "failed, waiting to retry"),
@@ -97,13 +102,15 @@ class VmEvacuationStatusTest {
     @ParameterizedTest
     @MethodSource("statesOnAlpha")
     void reportsEvacuationInProgressForVmOnAlpha(Present state, String reason) {
-        assertThat(statuses(FENCED, state)).containsExactly(new VmEvacuationStatus(WEB, true, reason));
+        assertThat(statuses(FENCED, state))
+                .containsExactly(new VmEvacuationStatus(WEB, true, reason));
     }
 
     static Stream<Present> statesNotOnAlpha() {
         var vm = vmInFailover();
         var failingOverFromBeta =
-                enabledVm().withFailover(
+                enabledVm()
+                        .withFailover(
                                 new Failover(
                                         1,
                                         "server beta is lost",
@@ -137,7 +144,9 @@ class VmEvacuationStatusTest {
         var reservation = new Reservation(E7, MEMORY_MIB);
         var firstVm = new VmName("a");
         var lastVm = new VmName("z");
-        var liveServer = ServerStateMachineTest.live(Map.of(lastVm, reservation, WEB, reservation, firstVm, reservation));
+        var liveServer =
+                ServerStateMachineTest.live(
+                        Map.of(lastVm, reservation, WEB, reservation, firstVm, reservation));
 
         assertThat(statuses(liveServer, new VmState.Starting(enabledVm(), ALPHA_REPLICA)))
                 .containsExactly(
@@ -148,16 +157,27 @@ class VmEvacuationStatusTest {
 
     @Test
     void vmSyncingToThirdServerIsNotListedAsUnprotected() {
-        var refusals = List.of(new PlacementRefusal(ALPHA, ServerExplanation.maintenanceReason(ALPHA), true));
+        var refusals =
+                List.of(
+                        new PlacementRefusal(
+                                ALPHA, ServerExplanation.maintenanceReason(ALPHA), true));
         var vm = lockstepVm().with(E8).withSecondarySearch(0, refusals);
         var secondaryOnGamma = runRight(E8, GAMMA, I1);
 
-        assertThat(VmEvacuationStatus.unprotectedVms(ALPHA, List.of(new VmState.Running(vm, PRIMARY_ON_BETA))))
+        assertThat(
+                        VmEvacuationStatus.unprotectedVms(
+                                ALPHA, List.of(new VmState.Running(vm, PRIMARY_ON_BETA))))
                 .containsExactly(WEB);
         assertThat(
                         VmEvacuationStatus.unprotectedVms(
                                 ALPHA,
-                                List.of(new VmState.Syncing(vm, PRIMARY_ON_BETA, secondaryOnGamma, SyncStage.DISKS, 0))))
+                                List.of(
+                                        new VmState.Syncing(
+                                                vm,
+                                                PRIMARY_ON_BETA,
+                                                secondaryOnGamma,
+                                                SyncStage.DISKS,
+                                                0))))
                 .isEmpty();
     }
 }

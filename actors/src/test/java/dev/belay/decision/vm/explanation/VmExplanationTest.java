@@ -1,7 +1,9 @@
 package dev.belay.decision.vm.explanation;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
 import static dev.belay.decision.Samples.E7;
@@ -9,24 +11,23 @@ import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.NO_SERVERS;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.mirroredVm;
 import static dev.belay.decision.Samples.unreachableServer;
 import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.vm;
-import static dev.belay.decision.Samples.enabledVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
@@ -36,11 +37,10 @@ import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.DiskKind;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -66,21 +66,27 @@ class VmExplanationTest {
                         new VmState.Stopped(vm(DesiredState.STOPPED)),
                         "Stopped",
                         Protection.UNPROTECTED),
-                Arguments.of(new Waiting(enabledVm(), List.of()), "Waiting", Protection.UNPROTECTED),
+                Arguments.of(
+                        new Waiting(enabledVm(), List.of()), "Waiting", Protection.UNPROTECTED),
                 Arguments.of(
                         new VmState.Placing(enabledVm(), ALPHA, List.of()),
                         "Starting",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new VmState.Starting(enabledVm(), ALPHA_REPLICA), "Starting", Protection.UNPROTECTED),
-                Arguments.of(new Running(enabledVm(), ALPHA_REPLICA), "Running", Protection.PROTECTED),
-                Arguments.of(new Running(lockstepVm(), ALPHA_REPLICA), "Running", Protection.DEGRADED),
+                        new VmState.Starting(enabledVm(), ALPHA_REPLICA),
+                        "Starting",
+                        Protection.UNPROTECTED),
+                Arguments.of(
+                        new Running(enabledVm(), ALPHA_REPLICA), "Running", Protection.PROTECTED),
+                Arguments.of(
+                        new Running(lockstepVm(), ALPHA_REPLICA), "Running", Protection.DEGRADED),
                 Arguments.of(
                         new VmState.Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of()),
                         "Running",
                         Protection.DEGRADED),
                 Arguments.of(
-                        new VmState.Syncing(pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0),
+                        new VmState.Syncing(
+                                pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0),
                         "Raising",
                         Protection.SYNCING),
                 Arguments.of(
@@ -96,7 +102,9 @@ class VmExplanationTest {
                         "Stopping",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new FailingOver(enabledVm(), ALPHA_REPLICA), "FailingOver", Protection.UNPROTECTED),
+                        new FailingOver(enabledVm(), ALPHA_REPLICA),
+                        "FailingOver",
+                        Protection.UNPROTECTED),
                 Arguments.of(
                         new VmState.BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1)),
                         "BackingOff",
@@ -105,8 +113,7 @@ class VmExplanationTest {
 
     @ParameterizedTest
     @MethodSource("states")
-    void reportsNameAndProtectionOfEachState(
-            VmState state, String name, Protection protection) {
+    void reportsNameAndProtectionOfEachState(VmState state, String name, Protection protection) {
         assertThat(VmExplanation.name(state)).isEqualTo(name);
         assertThat(VmExplanation.protection(state, BOTH_UP.view())).isEqualTo(protection);
     }
@@ -134,13 +141,19 @@ class VmExplanationTest {
 
         assertThat(
                         VmExplanation.of(
-                                new VmState.Syncing(pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 7),
+                                new VmState.Syncing(
+                                        pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 7),
                                 view))
                 .contains("7%. " + expectedText)
                 .endsWith(" until the VM is protected.");
         assertThat(
                         VmExplanation.of(
-                                new VmState.Syncing(pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 7),
+                                new VmState.Syncing(
+                                        pairedVm,
+                                        ALPHA_REPLICA,
+                                        BETA_REPLICA,
+                                        SyncStage.MIGRATION,
+                                        7),
                                 view))
                 .endsWith(" until the migration completes.");
     }
@@ -158,8 +171,10 @@ class VmExplanationTest {
                                 BOTH_UP))
                 .contains("belay vm stop web --kill");
 
-        assertThat(explain(new Stopping(enabledVm(), ALPHA_REPLICA, false, false), BOTH_UP)).contains(killCommand);
-        assertThat(explain(new Stopping(enabledVm(), ALPHA_REPLICA, true, false), BOTH_UP)).doesNotContain(killCommand);
+        assertThat(explain(new Stopping(enabledVm(), ALPHA_REPLICA, false, false), BOTH_UP))
+                .contains(killCommand);
+        assertThat(explain(new Stopping(enabledVm(), ALPHA_REPLICA, true, false), BOTH_UP))
+                .doesNotContain(killCommand);
     }
 
     @Test
@@ -175,7 +190,12 @@ class VmExplanationTest {
         assertThat(explain(new FailingOver(vm(DesiredState.STOPPED), ALPHA_REPLICA), BOTH_UP))
                 .contains("will not restart", "marked as stopped")
                 .doesNotContain("another server");
-        assertThat(explain(new FailingOver(enabledVm().withDesiredState(DesiredState.STOPPED, true), ALPHA_REPLICA), BOTH_UP))
+        assertThat(
+                        explain(
+                                new FailingOver(
+                                        enabledVm().withDesiredState(DesiredState.STOPPED, true),
+                                        ALPHA_REPLICA),
+                                BOTH_UP))
                 .contains("will be deleted");
     }
 
@@ -183,7 +203,8 @@ class VmExplanationTest {
     void reportsDegradedWhenStatusIsStale() {
         var pairedVm = lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA);
         var beta = upServer(BETA, I1, 4096);
-        for (var alpha : List.of(unreachableServer(ALPHA, I2, false), upServer(ALPHA, Samples.I3, 4096))) {
+        for (var alpha :
+                List.of(unreachableServer(ALPHA, I2, false), upServer(ALPHA, Samples.I3, 4096))) {
             for (var state :
                     List.of(
                             new Running(enabledVm(), ALPHA_REPLICA),
@@ -204,12 +225,16 @@ class VmExplanationTest {
 
     @Test
     void explainsWhetherVmOnUnreachableServerWillFailOver() {
-        var alphaUnreachable = context(unreachableServer(ALPHA, I2, false), upServer(BETA, I1, 4096));
-        var disarmed = new ClusterView(alphaUnreachable.view().servers(), Optional.of(DISARM_PERIOD), List.of());
+        var alphaUnreachable =
+                context(unreachableServer(ALPHA, I2, false), upServer(BETA, I1, 4096));
+        var disarmed =
+                new ClusterView(
+                        alphaUnreachable.view().servers(), Optional.of(DISARM_PERIOD), List.of());
         var running = new Running(enabledVm(), ALPHA_REPLICA);
 
         assertThat(explain(running, alphaUnreachable)).contains("will be fenced", "fail over");
-        assertThat(explain(new Running(mirroredVm(), ALPHA_REPLICA), alphaUnreachable)).contains("must wait");
+        assertThat(explain(new Running(mirroredVm(), ALPHA_REPLICA), alphaUnreachable))
+                .contains("must wait");
         assertThat(VmExplanation.of(running, disarmed)).contains("disarmed until");
     }
 
@@ -221,9 +246,16 @@ class VmExplanationTest {
         var witness = new ServerName("witness");
         var running = new Running(enabledVm(), ALPHA_REPLICA);
         for (var unreachableVoters : List.of(List.<ServerName>of(), List.of(witness))) {
-            var view = BOTH_UP.view().with(new QuorumStatus(List.of(ALPHA, BETA, witness), unreachableVoters));
+            var view =
+                    BOTH_UP.view()
+                            .with(
+                                    new QuorumStatus(
+                                            List.of(ALPHA, BETA, witness), unreachableVoters));
             assertThat(VmExplanation.protection(running, view))
-                    .isEqualTo(unreachableVoters.isEmpty() ? Protection.PROTECTED : Protection.DEGRADED);
+                    .isEqualTo(
+                            unreachableVoters.isEmpty()
+                                    ? Protection.PROTECTED
+                                    : Protection.DEGRADED);
             assertThat(VmExplanation.of(running, view).contains("witness is not responding"))
                     .isEqualTo(!unreachableVoters.isEmpty());
         }
@@ -233,9 +265,19 @@ class VmExplanationTest {
     void listsRefusalsOfOtherServers() {
         var refusals = List.of(new PlacementRefusal(BETA, "its disk is full.", true));
 
-        assertThat(explain(new Running(lockstepVm().withSecondarySearch(0, refusals), ALPHA_REPLICA), BOTH_UP))
+        assertThat(
+                        explain(
+                                new Running(
+                                        lockstepVm().withSecondarySearch(0, refusals),
+                                        ALPHA_REPLICA),
+                                BOTH_UP))
                 .contains("2048 MiB", "(beta: its disk is full)");
-        assertThat(explain(new Running(mirroredVm().withSecondarySearch(0, refusals), ALPHA_REPLICA), BOTH_UP))
+        assertThat(
+                        explain(
+                                new Running(
+                                        mirroredVm().withSecondarySearch(0, refusals),
+                                        ALPHA_REPLICA),
+                                BOTH_UP))
                 .contains("mirror the disks (beta: its disk is full)");
     }
 
@@ -254,9 +296,12 @@ class VmExplanationTest {
 
     @Test
     void explainsThatLocalDiskPreventsFailover() {
-        var vm = Vm.create(Samples.spec(WEB, DiskKind.LOCAL), DesiredState.RUNNING, Epoch.NONE).with(E7);
+        var vm =
+                Vm.create(Samples.spec(WEB, DiskKind.LOCAL), DesiredState.RUNNING, Epoch.NONE)
+                        .with(E7);
 
-        assertThat(explain(new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA), BOTH_UP)).contains("local disk pins");
+        assertThat(explain(new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA), BOTH_UP))
+                .contains("local disk pins");
     }
 
     @Test

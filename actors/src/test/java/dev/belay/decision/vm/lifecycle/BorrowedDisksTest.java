@@ -1,8 +1,10 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
@@ -10,8 +12,6 @@ import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MIRROR_ADDRESS;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.TARGET_ADDRESS;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
@@ -19,25 +19,25 @@ import static dev.belay.decision.Samples.mirroredVm;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.explanation.VmExplanation.Protection;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -48,13 +48,18 @@ import org.junit.jupiter.api.Test;
  */
 class BorrowedDisksTest {
     private static final Running MIRRORED =
-            new Running(mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+            new Running(
+                    mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    ALPHA_REPLICA);
     private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO");
     private static final VmInput TICK = new VmInput.Tick();
-    private static final VmInput GUEST_TRANSFERRED = new VmInput.GuestSent(ALPHA_REPLICA, BETA_REPLICA);
-    private static final VmAction BORROW_DISKS = new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmInput GUEST_TRANSFERRED =
+            new VmInput.GuestSent(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmAction BORROW_DISKS =
+            new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA);
 
-    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+    private static Accepted<VmEvent, VmAction> assertAccepted(
+            VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         var accepted = (Accepted<VmEvent, VmAction>) decision;
@@ -86,7 +91,9 @@ class BorrowedDisksTest {
     @Test
     void borrowsMirrorDisksAfterLocalCopyIsMarkedOutdated() {
         var decision = assertAccepted(MIRRORED, BOTH_UP, DISK_FAILED);
-        var outdated = new VmEvent.LocalDisksOutdated(AT, ALPHA_REPLICA, BETA_REPLICA, "disk root failed: EIO");
+        var outdated =
+                new VmEvent.LocalDisksOutdated(
+                        AT, ALPHA_REPLICA, BETA_REPLICA, "disk root failed: EIO");
         assertThat(decision.events()).containsExactly(outdated);
         assertThat(decision.actions()).containsExactly(BORROW_DISKS);
         assertThat(outdated.guards())
@@ -96,7 +103,8 @@ class BorrowedDisksTest {
         assertThat(VmPendingActions.pendingActions(borrowingState())).contains(BORROW_DISKS);
         assertThat(VmExplanation.of(borrowingState(), BOTH_UP.view()))
                 .contains("without its local disk copy", "mirror on server beta");
-        assertThat(VmExplanation.protection(borrowingState(), BOTH_UP.view())).isEqualTo(Protection.DEGRADED);
+        assertThat(VmExplanation.protection(borrowingState(), BOTH_UP.view()))
+                .isEqualTo(Protection.DEGRADED);
     }
 
     @Test
@@ -105,7 +113,9 @@ class BorrowedDisksTest {
                 .isEqualTo(borrowingState());
         // Without a mirror, the guest can only wait for the disk to respond.
         assertIgnored(
-                new Running(mirroredVm(), ALPHA_REPLICA), BOTH_UP, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out"));
+                new Running(mirroredVm(), ALPHA_REPLICA),
+                BOTH_UP,
+                new VmInput.DiskStalled(ALPHA_REPLICA, "timed out"));
     }
 
     @Test
@@ -124,14 +134,18 @@ class BorrowedDisksTest {
                                 && prepare.secondary().equals(BETA_REPLICA)
                                 && prepare.purpose() == PairPurpose.MIGRATION);
         assertThat(migratingState().stage()).isEqualTo(SyncStage.MIGRATION);
-        assertIgnored(migratingState(), BOTH_UP, new VmInput.SecondaryReady(BETA_REPLICA, MIRROR_ADDRESS));
+        assertIgnored(
+                migratingState(),
+                BOTH_UP,
+                new VmInput.SecondaryReady(BETA_REPLICA, MIRROR_ADDRESS));
         assertThat(
                         assertAccepted(
                                         migratingState(),
                                         BOTH_UP,
                                         new VmInput.SecondaryReady(BETA_REPLICA, TARGET_ADDRESS))
                                 .actions())
-                .containsExactly(new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, TARGET_ADDRESS));
+                .containsExactly(
+                        new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, TARGET_ADDRESS));
         var solo = (GoingSolo) stateAfter(migratingState(), GUEST_TRANSFERRED);
         assertThat(solo.winner()).isEqualTo(BETA_REPLICA);
         assertThat(solo.vm().upToDateServers()).containsExactly(BETA);
@@ -173,7 +187,10 @@ class BorrowedDisksTest {
                             new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"))) {
                 var stopping = (Stopping) stateAfter(state, loss);
                 assertThat(stopping.vm().upToDateServers()).containsExactly(BETA);
-                var next = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "killed"));
+                var next =
+                        stateAfter(
+                                stopping,
+                                new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "killed"));
                 assertThat(next)
                         .isInstanceOfSatisfying(
                                 Placing.class,
@@ -184,7 +201,11 @@ class BorrowedDisksTest {
 
     @Test
     void onlyMirrorIsUpToDateAfterVmServerIsLost() {
-        var failingOver = stateAfter(borrowingState(), ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        var failingOver =
+                stateAfter(
+                        borrowingState(),
+                        ONLY_BETA_UP,
+                        new VmInput.ServerLost(ALPHA, I2, List.of()));
         assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(BETA);
     }
 
@@ -192,7 +213,8 @@ class BorrowedDisksTest {
     @Test
     void restartsWhenTransferredGuestCannotResumeOnTarget() {
         assertThat(stateAfter(borrowingState(), GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
-        assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
+        assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_TRANSFERRED))
+                .isInstanceOf(Stopping.class);
         var beta = upServer(BETA, I1, 4096);
         var unreachableBeta =
                 new ServerView(
@@ -209,7 +231,10 @@ class BorrowedDisksTest {
                         beta.qemu());
         // If beta is only unreachable, the VM waits: beta has the guest's complete state and may
         // respond again soon.
-        assertIgnored(migratingState(), context(upServer(ALPHA, I2, 8192), unreachableBeta), GUEST_TRANSFERRED);
+        assertIgnored(
+                migratingState(),
+                context(upServer(ALPHA, I2, 8192), unreachableBeta),
+                GUEST_TRANSFERRED);
     }
 
     private static final VmDecisionContext ONLY_ALPHA_UP = context(upServer(ALPHA, I2, 8192));
@@ -217,7 +242,8 @@ class BorrowedDisksTest {
     @Test
     void allowsProtectionLevelChangeWhileBorrowing() {
         for (var level : List.of(ProtectionLevel.COMPONENT, ProtectionLevel.SYSTEM)) {
-            var changed = (Running) stateAfter(borrowingState(), new VmInput.SetProtectionLevel(level));
+            var changed =
+                    (Running) stateAfter(borrowingState(), new VmInput.SetProtectionLevel(level));
             assertThat(changed.vm().diskLender()).contains(BETA_REPLICA);
             assertThat(stateAfter(changed, TICK)).isInstanceOf(Syncing.class);
         }

@@ -1,17 +1,17 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -20,13 +20,13 @@ import dev.belay.decision.DiskJob;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -41,12 +41,19 @@ class DiskJobsTest {
     private static final VmInput BEGIN_JOB = new VmInput.HoldDisks(JOB);
     private static final VmState.Present MIRRORED =
             new VmState.Running(
-                    Samples.mirroredVm().with(Samples.E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+                    Samples.mirroredVm()
+                            .with(Samples.E8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA),
+                    ALPHA_REPLICA);
     private static final VmState.Present LOCKSTEP =
             new VmState.Lockstep(
-                    Samples.lockstepVm().with(Samples.E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
+                    Samples.lockstepVm().with(Samples.E8).withUpToDateDisksOn(ALPHA, BETA),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA);
 
-    private static VmState.Present stateAfter(VmState.Present before, VmDecisionContext context, VmInput... inputs) {
+    private static VmState.Present stateAfter(
+            VmState.Present before, VmDecisionContext context, VmInput... inputs) {
         VmState state = before;
         for (var input : inputs) {
             if (VmStateMachine.decide(state, context, input)
@@ -68,10 +75,12 @@ class DiskJobsTest {
             String changeName, VmState.Present state, VmDecisionContext context, VmInput change) {
         var waiting = stateAfter(state, context, BEGIN_JOB, change, TICK, TICK);
         assertThat(waiting).as(changeName).hasSameClassAs(state);
-        assertThat(VmPendingActions.pendingActions(waiting)).contains(new VmAction.CheckDiskJob(JOB));
+        assertThat(VmPendingActions.pendingActions(waiting))
+                .contains(new VmAction.CheckDiskJob(JOB));
         assertThat(VmExplanation.of(waiting, context.view()))
                 .contains(changeName + " is waiting for the backup");
-        assertThat(DiskJobConflicts.jobRejectionReason(waiting, context.view()).orElseThrow()).contains(changeName);
+        assertThat(DiskJobConflicts.jobRejectionReason(waiting, context.view()).orElseThrow())
+                .contains(changeName);
         assertThat(stateAfter(waiting, context, new VmInput.DiskJobFinished(JOB), TICK))
                 .as(changeName)
                 .doesNotHaveSameClassAs(state);
@@ -83,11 +92,19 @@ class DiskJobsTest {
         assertChangeWaitsForJob("migration", MIRRORED, EVACUATING_ALPHA, TICK);
         assertChangeWaitsForJob("migration", MIRRORED, EVACUATING_ALPHA_WITH_RESTART, TICK);
         assertChangeWaitsForJob("evacuation", MIRRORED, EVACUATING_BETA, TICK);
-        assertChangeWaitsForJob("level change", MIRRORED, BOTH_UP, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+        assertChangeWaitsForJob(
+                "level change",
+                MIRRORED,
+                BOTH_UP,
+                new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
         assertChangeWaitsForJob("disk resize", withResizeInProgress(MIRRORED), BOTH_UP, TICK);
         assertChangeWaitsForJob("shutdown", MIRRORED, BOTH_UP, STOP);
         assertChangeWaitsForJob("migration", LOCKSTEP, EVACUATING_BETA, TICK);
-        assertChangeWaitsForJob("level change", LOCKSTEP, BOTH_UP, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
+        assertChangeWaitsForJob(
+                "level change",
+                LOCKSTEP,
+                BOTH_UP,
+                new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
         assertChangeWaitsForJob("disk resize", withResizeInProgress(LOCKSTEP), BOTH_UP, TICK);
         assertChangeWaitsForJob("shutdown", LOCKSTEP, BOTH_UP, STOP);
     }
@@ -110,7 +127,8 @@ class DiskJobsTest {
             assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, failure))
                     .isEqualTo(stateAfter(MIRRORED, BOTH_UP, failure))
                     .isNotEqualTo(MIRRORED);
-            assertThat(stateAfter(LOCKSTEP, BOTH_UP, BEGIN_JOB, failure)).isInstanceOf(VmState.GoingSolo.class);
+            assertThat(stateAfter(LOCKSTEP, BOTH_UP, BEGIN_JOB, failure))
+                    .isInstanceOf(VmState.GoingSolo.class);
         }
     }
 
@@ -122,7 +140,8 @@ class DiskJobsTest {
                 Samples.context(
                         Samples.upServer(ALPHA, I2, 8192).withComponents(List.of(failedMemory)),
                         Samples.upServer(BETA, I1, 4096));
-        assertThat(stateAfter(MIRRORED, context, BEGIN_JOB, TICK)).isInstanceOf(VmState.Pairing.class);
+        assertThat(stateAfter(MIRRORED, context, BEGIN_JOB, TICK))
+                .isInstanceOf(VmState.Pairing.class);
     }
 
     @Test
@@ -153,7 +172,15 @@ class DiskJobsTest {
     @Test
     void lateCompletionOfEarlierJobDoesNotEndCurrentJob() {
         var earlierJob = new DiskJob(JOB.kind(), BETA_REPLICA, AT.minusSeconds(1));
-        assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, BEGIN_JOB, new VmInput.DiskJobFinished(earlierJob)).vm().jobs())
+        assertThat(
+                        stateAfter(
+                                        MIRRORED,
+                                        BOTH_UP,
+                                        BEGIN_JOB,
+                                        BEGIN_JOB,
+                                        new VmInput.DiskJobFinished(earlierJob))
+                                .vm()
+                                .jobs())
                 .containsExactly(JOB);
     }
 }

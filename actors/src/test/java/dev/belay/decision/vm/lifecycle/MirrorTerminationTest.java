@@ -1,13 +1,13 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.lockstepVm;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -32,7 +32,12 @@ import org.junit.jupiter.api.Test;
 class MirrorTerminationTest {
     private static final Running MIRRORED =
             new Running(
-                    lockstepVm().with(ProtectionLevel.RESTART).with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+                    lockstepVm()
+                            .with(ProtectionLevel.RESTART)
+                            .with(E8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA),
+                    ALPHA_REPLICA);
     private static final VmAction KILL_MIRROR = new VmAction.StopReplica(BETA_REPLICA, true);
     private static final VmInput SERVER_LOST =
             new VmInput.ServerLost(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), List.of());
@@ -41,7 +46,8 @@ class MirrorTerminationTest {
     private static final VmInput MIRROR_TERMINATED =
             new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "as requested");
 
-    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+    private static Accepted<VmEvent, VmAction> assertAccepted(
+            VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         return (Accepted<VmEvent, VmAction>) decision;
@@ -67,7 +73,8 @@ class MirrorTerminationTest {
 
     @Test
     void keepsStoppingMirrorAfterServerIsFenced() {
-        var fenced = stateAfter(stateAfter(MIRRORED, BOTH_UP, SERVER_LOST), ONLY_BETA_UP, FENCE_PROVED);
+        var fenced =
+                stateAfter(stateAfter(MIRRORED, BOTH_UP, SERVER_LOST), ONLY_BETA_UP, FENCE_PROVED);
         assertThat(fenced.vm().mirror()).isEmpty();
         assertThat(fenced.vm().terminatingReplicas()).containsExactly(BETA_REPLICA);
         assertThat(fenced.vm().upToDateServers()).containsExactly(ALPHA, BETA);
@@ -81,6 +88,7 @@ class MirrorTerminationTest {
     @Test
     void failoverDoesNotWaitForMirrorToTerminate() {
         var failingOver = stateAfter(MIRRORED, BOTH_UP, SERVER_LOST);
-        assertThat(stateAfter(failingOver, ONLY_BETA_UP, FENCE_PROVED)).isNotInstanceOf(FailingOver.class);
+        assertThat(stateAfter(failingOver, ONLY_BETA_UP, FENCE_PROVED))
+                .isNotInstanceOf(FailingOver.class);
     }
 }

@@ -1,8 +1,10 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E6;
 import static dev.belay.decision.Samples.E7;
@@ -13,23 +15,21 @@ import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_SPEC;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
 import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.runRight;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
@@ -37,15 +37,15 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -62,19 +62,27 @@ class PairInputsTest {
 
     /** A VM with a disk mirror on beta but no secondary yet. */
     private static final Running MIRRORED =
-            new Running(lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+            new Running(
+                    lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    ALPHA_REPLICA);
 
-    private static final Pairing PAIRING = new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
+    private static final Pairing PAIRING =
+            new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
             new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
     private static final Lockstep LOCKSTEP =
-            new Lockstep(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
+            new Lockstep(
+                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA);
     private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
     private static final RunRight STALE_RUN_RIGHT = runRight(E6, ALPHA, I2);
     private static final RunRight NEXT_RUN_RIGHT = runRight(E8.next(), ALPHA, I2);
-    private static final FencingProof POWER_OFF_PROOF = new FencingProof(FencingProof.Kind.AGENT, "off", AT);
+    private static final FencingProof POWER_OFF_PROOF =
+            new FencingProof(FencingProof.Kind.AGENT, "off", AT);
 
-    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+    private static Accepted<VmEvent, VmAction> assertAccepted(
+            VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         return (Accepted<VmEvent, VmAction>) decision;
@@ -114,14 +122,20 @@ class PairInputsTest {
     class BeforeLockstep {
         @Test
         void secondaryYieldsCapacityToHigherPriorityVm() {
-            assertThat(assertAccepted(MIRRORED, contextWithClaim(memoryClaim("db", 10, 4096)), new VmInput.Tick()).events())
+            assertThat(
+                            assertAccepted(
+                                            MIRRORED,
+                                            contextWithClaim(memoryClaim("db", 10, 4096)),
+                                            new VmInput.Tick())
+                                    .events())
                     .singleElement()
                     .isInstanceOf(VmEvent.NoPeerFound.class);
         }
 
         @Test
         void listsRefusalsOfOtherServersSortedByName() {
-            var allFull = context(upServer(GAMMA, I1, 1), upServer(BETA, I1, 1), upServer(ALPHA, I2, 1));
+            var allFull =
+                    context(upServer(GAMMA, I1, 1), upServer(BETA, I1, 1), upServer(ALPHA, I2, 1));
 
             assertThat(assertAccepted(MIRRORED, allFull, new VmInput.Tick()).events())
                     .singleElement()
@@ -137,7 +151,11 @@ class PairInputsTest {
         void ignoresRefusalFromOtherServerOrEpoch() {
             assertIgnored(PAIRING, new VmInput.ReservationRefused(GAMMA, E8, "full"));
             assertIgnored(PAIRING, new VmInput.ReservationRefused(BETA, E7, "full"));
-            assertThat(assertAccepted(PAIRING, new VmInput.ReservationRefused(BETA, E8, "full")).events())
+            assertThat(
+                            assertAccepted(
+                                            PAIRING,
+                                            new VmInput.ReservationRefused(BETA, E8, "full"))
+                                    .events())
                     .containsExactly(
                             new VmEvent.NoPeerFound(
                                     AT, List.of(new PlacementRefusal(BETA, "full", true))));
@@ -149,18 +167,31 @@ class PairInputsTest {
             var pairing = new Pairing(lockstepVm(), ALPHA_REPLICA, GAMMA, List.of(refusal));
             var secondary = runRight(E8, GAMMA, I1);
             var syncing =
-                    applyEvents(pairing, assertAccepted(pairing, new VmInput.Reserved(GAMMA, I1, E8)).events());
-            var decision = assertAccepted(syncing, new VmInput.SyncFailed(ALPHA_REPLICA, secondary, "no image"));
+                    applyEvents(
+                            pairing,
+                            assertAccepted(pairing, new VmInput.Reserved(GAMMA, I1, E8)).events());
+            var decision =
+                    assertAccepted(
+                            syncing, new VmInput.SyncFailed(ALPHA_REPLICA, secondary, "no image"));
 
-            assertThat(VmStateMachine.vm(applyEvents(syncing, decision.events())).secondarySearch().refusals())
+            assertThat(
+                            VmStateMachine.vm(applyEvents(syncing, decision.events()))
+                                    .secondarySearch()
+                                    .refusals())
                     .containsExactly(refusal, new PlacementRefusal(GAMMA, "no image", true));
         }
 
         @Test
         void releasesSecondaryReservationWhenPrimaryDies() {
-            assertThat(assertAccepted(PAIRING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "error")).actions())
+            assertThat(
+                            assertAccepted(
+                                            PAIRING,
+                                            new VmInput.ReplicaGone(
+                                                    ALPHA_REPLICA, Cause.DIED, "error"))
+                                    .actions())
                     .containsExactly(
-                            new VmAction.StartReplica(runRight(E8, ALPHA, I2), PAIR_SPEC, DiskHistory.HAS_RUN),
+                            new VmAction.StartReplica(
+                                    runRight(E8, ALPHA, I2), PAIR_SPEC, DiskHistory.HAS_RUN),
                             new VmAction.Release(BETA, E8));
         }
 
@@ -169,7 +200,8 @@ class PairInputsTest {
             var pairing = new Pairing(lockstepVm().withFailures(1), ALPHA_REPLICA, BETA, List.of());
 
             assertThat(assertAccepted(pairing, new VmInput.Stabilized(E7)))
-                    .isEqualTo(Samples.accepted(List.of(new VmEvent.VmStabilized(AT, E7)), List.of()));
+                    .isEqualTo(
+                            Samples.accepted(List.of(new VmEvent.VmStabilized(AT, E7)), List.of()));
         }
 
         @Test
@@ -179,17 +211,27 @@ class PairInputsTest {
                             new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"),
                             new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"))) {
                 assertThat(assertAccepted(SYNCING, peerLost).actions())
-                        .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
+                        .containsExactly(
+                                new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
             }
-            assertIgnored(SYNCING, new VmInput.PeerLost(STALE_RUN_RIGHT, BETA_REPLICA, "no heartbeat"));
-            assertIgnored(SYNCING, new VmInput.PeerLost(BETA_REPLICA, STALE_RUN_RIGHT, "no heartbeat"));
+            assertIgnored(
+                    SYNCING, new VmInput.PeerLost(STALE_RUN_RIGHT, BETA_REPLICA, "no heartbeat"));
+            assertIgnored(
+                    SYNCING, new VmInput.PeerLost(BETA_REPLICA, STALE_RUN_RIGHT, "no heartbeat"));
         }
 
         @Test
         void killsSecondaryAndRestartsWhenPrimaryDies() {
-            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "error")).actions())
+            assertThat(
+                            assertAccepted(
+                                            SYNCING,
+                                            new VmInput.ReplicaGone(
+                                                    ALPHA_REPLICA, Cause.DIED, "error"))
+                                    .actions())
                     .containsExactly(
-                            KILL_SECONDARY, new VmAction.StartReplica(NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
+                            KILL_SECONDARY,
+                            new VmAction.StartReplica(
+                                    NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
         }
 
         /**
@@ -198,20 +240,30 @@ class PairInputsTest {
          */
         @Test
         void primaryGoesSoloWhenItHangsDuringSync() {
-            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaHung(ALPHA_REPLICA, "timed out")).actions())
-                    .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
+            assertThat(
+                            assertAccepted(
+                                            SYNCING,
+                                            new VmInput.ReplicaHung(ALPHA_REPLICA, "timed out"))
+                                    .actions())
+                    .containsExactly(
+                            new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
         }
     }
 
     @Nested
     class Timers {
-        private static final VmAction SCHEDULE_RETRY = new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E7);
+        private static final VmAction SCHEDULE_RETRY =
+                new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E7);
 
         @Test
         void schedulesRetryAfterFailureOrRefusal() {
             var refusals = List.of(new PlacementRefusal(BETA, "full", true));
-            for (var vm : List.of(lockstepVm().withSecondarySearch(1, List.of()), lockstepVm().withSecondarySearch(0, refusals))) {
-                assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA))).contains(SCHEDULE_RETRY);
+            for (var vm :
+                    List.of(
+                            lockstepVm().withSecondarySearch(1, List.of()),
+                            lockstepVm().withSecondarySearch(0, refusals))) {
+                assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA)))
+                        .contains(SCHEDULE_RETRY);
             }
         }
 
@@ -222,23 +274,33 @@ class PairInputsTest {
                     List.of(
                             lockstepVm(),
                             lockstepVm().withSecondarySearch(0, unreachable),
-                            lockstepVm().with(ProtectionLevel.RESTART).withSecondarySearch(0, unreachable),
+                            lockstepVm()
+                                    .with(ProtectionLevel.RESTART)
+                                    .withSecondarySearch(0, unreachable),
                             lockstepVm().withMirror(BETA_REPLICA).withSecondarySearch(1, List.of()),
-                            lockstepVm().withDesiredState(DesiredState.STOPPED, false).withSecondarySearch(1, List.of()))) {
-                assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA))).doesNotContain(SCHEDULE_RETRY);
+                            lockstepVm()
+                                    .withDesiredState(DesiredState.STOPPED, false)
+                                    .withSecondarySearch(1, List.of()))) {
+                assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA)))
+                        .doesNotContain(SCHEDULE_RETRY);
             }
         }
 
         @Test
         void schedulesStabilizationAfterEarlierPairFailed() {
             var scheduleStabilized = new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E8);
-            var newPair = new Lockstep(LOCKSTEP.vm().withSecondarySearch(1, List.of()), ALPHA_REPLICA, BETA_REPLICA);
+            var newPair =
+                    new Lockstep(
+                            LOCKSTEP.vm().withSecondarySearch(1, List.of()),
+                            ALPHA_REPLICA,
+                            BETA_REPLICA);
 
             assertThat(VmPendingActions.pendingActions(newPair)).contains(scheduleStabilized);
             assertThat(assertAccepted(newPair, new VmInput.Stabilized(E8)).events())
                     .containsExactly(new VmEvent.VmStabilized(AT, E8));
             assertIgnored(newPair, new VmInput.Stabilized(E7));
-            assertThat(VmPendingActions.pendingActions(LOCKSTEP)).doesNotContain(scheduleStabilized);
+            assertThat(VmPendingActions.pendingActions(LOCKSTEP))
+                    .doesNotContain(scheduleStabilized);
             assertIgnored(LOCKSTEP, new VmInput.Stabilized(E8));
         }
     }
@@ -259,8 +321,10 @@ class PairInputsTest {
 
         @Test
         void ignoresFailuresOfStaleOrUnrelatedReplicas() {
-            failuresOf(runRight(E6, ALPHA, I1)).forEach(failure -> assertIgnored(LOCKSTEP, failure));
-            failuresOf(runRight(E6, GAMMA, I1)).forEach(failure -> assertIgnored(LOCKSTEP, failure));
+            failuresOf(runRight(E6, ALPHA, I1))
+                    .forEach(failure -> assertIgnored(LOCKSTEP, failure));
+            failuresOf(runRight(E6, GAMMA, I1))
+                    .forEach(failure -> assertIgnored(LOCKSTEP, failure));
             assertIgnored(LOCKSTEP, new VmInput.GuestPanicked(STALE_RUN_RIGHT));
         }
 
@@ -280,7 +344,9 @@ class PairInputsTest {
             assertThat(assertAccepted(LOCKSTEP, bothDown, stop))
                     .isEqualTo(
                             Samples.accepted(
-                                    List.of(new VmEvent.DesiredStateChanged(AT, DesiredState.STOPPED, false)),
+                                    List.of(
+                                            new VmEvent.DesiredStateChanged(
+                                                    AT, DesiredState.STOPPED, false)),
                                     List.of()));
         }
 
@@ -299,12 +365,15 @@ class PairInputsTest {
      */
     @Nested
     class LoserTermination {
-        private final VmState unpaired = new Running(lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);
+        private final VmState unpaired =
+                new Running(
+                        lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);
         private final VmEvent loserEnded = new VmEvent.LoserEnded(AT, BETA_REPLICA, "ServerLost");
 
         @Test
         void stopsTrackingLoserOnlyWhenItsServerIsLost() {
-            assertThat(assertAccepted(unpaired, serverLost(BETA_REPLICA)).events()).containsExactly(loserEnded);
+            assertThat(assertAccepted(unpaired, serverLost(BETA_REPLICA)).events())
+                    .containsExactly(loserEnded);
             assertIgnored(unpaired, serverLost(runRight(E8, GAMMA, I1)));
             assertIgnored(unpaired, serverLost(runRight(E8, BETA, I2)));
         }
@@ -318,7 +387,11 @@ class PairInputsTest {
                             new Stopping(vm, ALPHA_REPLICA, false, false))) {
                 assertIgnored(state, serverLost(BETA_REPLICA));
                 assertIgnored(state, new VmInput.FenceProved(BETA, I1, PROOF));
-                assertThat(assertAccepted(state, new VmInput.FenceProved(BETA, I1, POWER_OFF_PROOF)).events())
+                assertThat(
+                                assertAccepted(
+                                                state,
+                                                new VmInput.FenceProved(BETA, I1, POWER_OFF_PROOF))
+                                        .events())
                         .hasOnlyElementsOfType(VmEvent.LoserEnded.class);
             }
         }

@@ -1,23 +1,22 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.mirroredVm;
 import static dev.belay.decision.Samples.runRight;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -25,6 +24,7 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
@@ -35,15 +35,15 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.CdromSpec;
-import dev.belay.model.DesiredState;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.Placement;
-import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -144,17 +144,23 @@ class VmChangesTest {
 
         @Test
         void reattachedDiskKeepsItsData() {
-            var withBothDisks = afterRunOnAlpha(vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK)));
+            var withBothDisks =
+                    afterRunOnAlpha(vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK)));
             var detached = vmAfterChange(new Stopped(withBothDisks), specWithDisks(ROOT_DISK));
             assertThat(detached.diskHistory().orphanedDisks())
                     .containsExactly(
                             new OrphanedDisks(
                                     List.of(DATA_DISK),
                                     Set.of(ALPHA),
-                                    List.of(new DiskHistory.EpochRange(Epoch.NONE, withBothDisks.epoch())),
+                                    List.of(
+                                            new DiskHistory.EpochRange(
+                                                    Epoch.NONE, withBothDisks.epoch())),
                                     true));
 
-            var reattached = vmAfterChange(new Stopped(afterRunOnAlpha(detached)), specWithDisks(ROOT_DISK, DATA_DISK));
+            var reattached =
+                    vmAfterChange(
+                            new Stopped(afterRunOnAlpha(detached)),
+                            specWithDisks(ROOT_DISK, DATA_DISK));
             assertThat(reattached.diskHistory().newDiskNames()).isEmpty();
             assertThat(reattached.diskHistory().orphanedDisks()).isEmpty();
             assertThat(reattached.upToDateServers()).containsExactly(ALPHA);
@@ -165,23 +171,38 @@ class VmChangesTest {
         void rejectsReattachingDiskLeftOnAnotherServer() {
             var detached =
                     vmAfterChange(
-                            new Stopped(afterRunOnAlpha(vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK)))),
+                            new Stopped(
+                                    afterRunOnAlpha(
+                                            vmAfterChange(
+                                                    STOPPED, specWithDisks(ROOT_DISK, DATA_DISK)))),
                             specWithDisks(ROOT_DISK));
             var migrated = new Stopped(detached.withUpToDateDisksOn(BETA));
 
-            assertThat(rejectionMessage(migrated, new VmInput.ChangeSpec(specWithDisks(ROOT_DISK, DATA_DISK))))
+            assertThat(
+                            rejectionMessage(
+                                    migrated,
+                                    new VmInput.ChangeSpec(specWithDisks(ROOT_DISK, DATA_DISK))))
                     .contains("'data'", "on alpha", "now on beta", "different name");
         }
 
         @Test
         void diskCanGrowButNotShrink() {
             var larger = new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 128);
-            var withBothDisks = new Stopped(afterRunOnAlpha(vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK))));
+            var withBothDisks =
+                    new Stopped(
+                            afterRunOnAlpha(
+                                    vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK))));
 
-            assertThat(vmAfterChange(withBothDisks, specWithDisks(ROOT_DISK, larger)).upToDateServers()).containsExactly(ALPHA);
+            assertThat(
+                            vmAfterChange(withBothDisks, specWithDisks(ROOT_DISK, larger))
+                                    .upToDateServers())
+                    .containsExactly(ALPHA);
             assertThat(
                             rejectionMessage(
-                                    new Stopped(vmAfterChange(withBothDisks, specWithDisks(ROOT_DISK, larger))),
+                                    new Stopped(
+                                            vmAfterChange(
+                                                    withBothDisks,
+                                                    specWithDisks(ROOT_DISK, larger))),
                                     new VmInput.ChangeSpec(specWithDisks(ROOT_DISK, DATA_DISK))))
                     .contains("'data' is 128 MiB");
         }
@@ -197,7 +218,8 @@ class VmChangesTest {
 
         @Test
         void vmWithOnlyNewDisksCanStartAnywhere() {
-            assertThat(vmAfterChange(STOPPED, specWithDisks(DATA_DISK)).upToDateServers()).isEmpty();
+            assertThat(vmAfterChange(STOPPED, specWithDisks(DATA_DISK)).upToDateServers())
+                    .isEmpty();
         }
 
         /**
@@ -209,14 +231,20 @@ class VmChangesTest {
             var runRight = runRight(E8, ALPHA, I2);
             var stopped =
                     applyEvents(
-                            new Waiting(vmAfterChange(STOPPED, specWithDisks(DATA_DISK)), List.of()),
+                            new Waiting(
+                                    vmAfterChange(STOPPED, specWithDisks(DATA_DISK)), List.of()),
                             List.of(
                                     new VmEvent.RunRightGranted(AT, runRight),
                                     new VmEvent.ReplicaEnded(AT, runRight, "", true),
                                     new VmEvent.VmStopped(AT)));
             var vm = vmAfterChange(stopped, specWithDisks(DATA_DISK).withCpus(4));
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
-            assertThat(vmAfterChange(new Stopped(vm), specWithDisks(ROOT_DISK)).diskHistory().orphanedDisks().getFirst().disks())
+            assertThat(
+                            vmAfterChange(new Stopped(vm), specWithDisks(ROOT_DISK))
+                                    .diskHistory()
+                                    .orphanedDisks()
+                                    .getFirst()
+                                    .disks())
                     .containsExactly(DATA_DISK);
             var deleted = (Absent) stateAfter(new Stopped(vm), new VmInput.Delete(false));
             assertThat(deleted.orphanedDisks().getFirst().disks()).containsExactly(DATA_DISK);
@@ -240,7 +268,10 @@ class VmChangesTest {
 
         @Test
         void hardwareChangeRequiresStop() {
-            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(sizedSpec(2, 2 * MEMORY_MIB, 5))))
+            assertThat(
+                            rejectionMessage(
+                                    running,
+                                    new VmInput.ChangeSpec(sizedSpec(2, 2 * MEMORY_MIB, 5))))
                     .contains("memory, CPUs", "belay vm stop web");
         }
 
@@ -249,7 +280,9 @@ class VmChangesTest {
             assertThat(decide(running, new VmInput.ChangeSpec(sizedSpec(1, MEMORY_MIB, 5))))
                     .isEqualTo(
                             accepted(
-                                    List.of(new VmEvent.SpecChanged(AT, sizedSpec(1, MEMORY_MIB, 5))),
+                                    List.of(
+                                            new VmEvent.SpecChanged(
+                                                    AT, sizedSpec(1, MEMORY_MIB, 5))),
                                     List.of()));
         }
 
@@ -267,28 +300,44 @@ class VmChangesTest {
         /** A mirror sync does not block the change, because a mirror runs no second guest. */
         @Test
         void changesIsoOfRunningVm() {
-            var syncing = new VmState.Syncing(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 5);
+            var syncing =
+                    new VmState.Syncing(
+                            mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 5);
             var requested = specWithIso("/b.iso");
             for (var state : List.of(running, syncing)) {
-                assertThat(decide(withSpec(state, specWithIso("/a.iso")), new VmInput.ChangeSpec(requested)))
+                assertThat(
+                                decide(
+                                        withSpec(state, specWithIso("/a.iso")),
+                                        new VmInput.ChangeSpec(requested)))
                         .isEqualTo(
                                 accepted(
                                         List.of(new VmEvent.SpecChanged(AT, requested)),
-                                        List.of(new VmAction.SetIsos(ALPHA_REPLICA, requested.cdroms()))));
+                                        List.of(
+                                                new VmAction.SetIsos(
+                                                        ALPHA_REPLICA, requested.cdroms()))));
                 assertThat(VmPendingActions.pendingActions(withSpec(state, requested)))
                         .contains(new VmAction.SetIsos(ALPHA_REPLICA, requested.cdroms()));
             }
-            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(requested))).contains("its CD drives");
+            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(requested)))
+                    .contains("its CD drives");
         }
 
         @Test
         void rejectsIsoChangeDuringLockstepOrMigration() {
             var pair = new VmState.Lockstep(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA);
-            var migrating = new VmState.Syncing(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 5);
+            var migrating =
+                    new VmState.Syncing(
+                            mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 5);
 
-            assertThat(rejectionMessage(withSpec(pair, specWithIso("/a.iso")), new VmInput.ChangeSpec(specWithIso(""))))
+            assertThat(
+                            rejectionMessage(
+                                    withSpec(pair, specWithIso("/a.iso")),
+                                    new VmInput.ChangeSpec(specWithIso(""))))
                     .contains("in lockstep", "belay vm protect web --level component");
-            assertThat(rejectionMessage(withSpec(migrating, specWithIso("/a.iso")), new VmInput.ChangeSpec(specWithIso(""))))
+            assertThat(
+                            rejectionMessage(
+                                    withSpec(migrating, specWithIso("/a.iso")),
+                                    new VmInput.ChangeSpec(specWithIso(""))))
                     .contains("live-migrated");
             assertThat(VmPendingActions.pendingActions(withSpec(pair, specWithIso("/a.iso"))))
                     .noneMatch(VmAction.SetIsos.class::isInstance);
@@ -296,13 +345,23 @@ class VmChangesTest {
 
         @Test
         void levelChangeInSpecEqualsSetProtectionLevel() {
-            assertThat(decide(running, new VmInput.ChangeSpec(MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM))))
-                    .isEqualTo(decide(running, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM)));
+            assertThat(
+                            decide(
+                                    running,
+                                    new VmInput.ChangeSpec(
+                                            MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM))))
+                    .isEqualTo(
+                            decide(
+                                    running,
+                                    new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM)));
         }
 
         @Test
         void rejectsPlacementThatExcludesCurrentServer() {
-            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(restrictedTo(MIRROR_SPEC, BETA))))
+            assertThat(
+                            rejectionMessage(
+                                    running,
+                                    new VmInput.ChangeSpec(restrictedTo(MIRROR_SPEC, BETA))))
                     .contains("currently on alpha");
         }
 
@@ -332,7 +391,8 @@ class VmChangesTest {
                     MIRROR_SPEC,
                     false,
                     List.of(epochs).stream().findFirst(),
-                    new VmInput.AvailableDisks(MIRROR_SPEC.name(), ((Absent) state).orphanedDisks()));
+                    new VmInput.AvailableDisks(
+                            MIRROR_SPEC.name(), ((Absent) state).orphanedDisks()));
         }
 
         @Test
@@ -361,11 +421,15 @@ class VmChangesTest {
          */
         @Test
         void orphanedDisksRemainAvailableAfterSecondDeletion() {
-            var secondVm = afterRunOnAlpha(((Stopped) stateAfter(deleted, createWithFreshDisks)).vm());
+            var secondVm =
+                    afterRunOnAlpha(((Stopped) stateAfter(deleted, createWithFreshDisks)).vm());
             var deletedAgain = stateAfter(new Stopped(secondVm), new VmInput.Delete(false));
 
-            assertThat(rejectionMessage(deletedAgain, createWithOrphanedDisks(deletedAgain))).contains("e8 (root on alpha)", "e7 (root");
-            var vm = ((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain, E7))).vm();
+            assertThat(rejectionMessage(deletedAgain, createWithOrphanedDisks(deletedAgain)))
+                    .contains("e8 (root on alpha)", "e7 (root");
+            var vm =
+                    ((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain, E7)))
+                            .vm();
             assertThat(vm.diskHistory().owns(E7)).isTrue();
             assertThat(vm.diskHistory().owns(E8)).isFalse();
             assertThat(vm.diskHistory().orphanedDisks()).hasSize(1);
@@ -377,8 +441,11 @@ class VmChangesTest {
          */
         @Test
         void vmWithDifferentNameCanInheritDisks() {
-            var available = new VmInput.AvailableDisks(new VmName("old"), ((Absent) deleted).orphanedDisks());
-            var create = new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
+            var available =
+                    new VmInput.AvailableDisks(
+                            new VmName("old"), ((Absent) deleted).orphanedDisks());
+            var create =
+                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
             var vm = ((Stopped) stateAfter(new Absent(Epoch.NONE), create)).vm();
 
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
@@ -393,10 +460,16 @@ class VmChangesTest {
          */
         @Test
         void inheritedDisksAreOrphanedAgainOnlyAfterStartAttempt() {
-            var available = new VmInput.AvailableDisks(new VmName("old"), ((Absent) deleted).orphanedDisks());
-            var create = new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
+            var available =
+                    new VmInput.AvailableDisks(
+                            new VmName("old"), ((Absent) deleted).orphanedDisks());
+            var create =
+                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
             var inheritingVm = stateAfter(new Absent(Epoch.NONE), create);
-            assertThat(((Absent) stateAfter(inheritingVm, new VmInput.Delete(false))).orphanedDisks()).isEmpty();
+            assertThat(
+                            ((Absent) stateAfter(inheritingVm, new VmInput.Delete(false)))
+                                    .orphanedDisks())
+                    .isEmpty();
 
             var runRight = runRight(new Epoch(1), ALPHA, I2);
             var failed =
@@ -407,8 +480,15 @@ class VmChangesTest {
                                     new VmEvent.StartFailed(AT, runRight, "", true),
                                     new VmEvent.VmStopped(AT)));
             var deletedAgain = stateAfter(failed, new VmInput.Delete(false));
-            assertThat(((Absent) deletedAgain).orphanedDisks().getFirst().includes(new Epoch(1))).isTrue();
-            assertThat(((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain))).vm().upToDateServers())
+            assertThat(((Absent) deletedAgain).orphanedDisks().getFirst().includes(new Epoch(1)))
+                    .isTrue();
+            assertThat(
+                            ((Stopped)
+                                            stateAfter(
+                                                    deletedAgain,
+                                                    createWithOrphanedDisks(deletedAgain)))
+                                    .vm()
+                                    .upToDateServers())
                     .containsExactly(ALPHA);
         }
 
@@ -426,7 +506,9 @@ class VmChangesTest {
         var state = stateAfter(STOPPED, new VmInput.ChangeSpec(current));
         var staleEdit = original.withCpus(original.cpus() + 1);
 
-        assertThat(rejectionMessage(state, new VmInput.ChangeSpec(staleEdit, Optional.of(original))))
+        assertThat(
+                        rejectionMessage(
+                                state, new VmInput.ChangeSpec(staleEdit, Optional.of(original))))
                 .contains("changed by someone else");
     }
 
@@ -452,14 +534,19 @@ class VmChangesTest {
                                 stateAfter(
                                         new Stopped(before),
                                         new VmInput.Revert(backupSpec, before.spec()))));
-        var undo = new VmInput.UndoRevert(before.spec(), backupSpec, reverted.diskHistory().orphanedDisks().getFirst());
+        var undo =
+                new VmInput.UndoRevert(
+                        before.spec(),
+                        backupSpec,
+                        reverted.diskHistory().orphanedDisks().getFirst());
 
         var undone = VmStateMachine.vm(stateAfter(new Stopped(reverted), undo));
 
         assertThat(undone.upToDateServers()).isEqualTo(before.upToDateServers());
         assertThat(undone.diskHistory().owns(before.epoch())).isTrue();
         assertThat(undone.diskHistory().owns(reverted.epoch())).isFalse();
-        assertThat(undone.diskHistory().orphanedDisks().getFirst().includes(reverted.epoch())).isTrue();
+        assertThat(undone.diskHistory().orphanedDisks().getFirst().includes(reverted.epoch()))
+                .isTrue();
         assertThat(rejectionMessage(new Stopped(undone), undo)).contains("just changed");
         assertThat(rejectionMessage(new VmState.Running(reverted, Samples.ALPHA_REPLICA), undo))
                 .contains("stopped first");
@@ -487,11 +574,15 @@ class VmChangesTest {
     void forcedRestartDoesNotCountAsFailure() {
         var rebooting =
                 stateAfter(
-                        stateAfter(new VmState.Running(mirroredVm(), Samples.ALPHA_REPLICA), new VmInput.Stop(true)),
+                        stateAfter(
+                                new VmState.Running(mirroredVm(), Samples.ALPHA_REPLICA),
+                                new VmInput.Stop(true)),
                         new VmInput.Start());
 
         var next =
-                stateAfter(rebooting, new VmInput.ReplicaGone(Samples.ALPHA_REPLICA, VmInput.Cause.STOPPED, ""));
+                stateAfter(
+                        rebooting,
+                        new VmInput.ReplicaGone(Samples.ALPHA_REPLICA, VmInput.Cause.STOPPED, ""));
 
         assertThat(next).isInstanceOf(VmState.Starting.class);
         assertThat(VmStateMachine.vm(next).failures()).isZero();
@@ -501,18 +592,25 @@ class VmChangesTest {
     void hardwareChangeOfLibvirtVmRequiresNewDomainDefinition() {
         var spec =
                 MIRROR_SPEC.withAdopted(
-                        Optional.of(new AdoptedDomain(AdoptedDomain.Driver.QEMU, "web", "id", "<old/>", 0)));
+                        Optional.of(
+                                new AdoptedDomain(
+                                        AdoptedDomain.Driver.QEMU, "web", "id", "<old/>", 0)));
         var stopped = applyEvents(STOPPED, List.of(new VmEvent.SpecChanged(AT, spec)));
         var edited =
                 spec.withCpus(9)
                         .withAdopted(
                                 Optional.of(
                                         new AdoptedDomain(
-                                                AdoptedDomain.Driver.QEMU, "web", "id", "<new/>", 0)));
+                                                AdoptedDomain.Driver.QEMU,
+                                                "web",
+                                                "id",
+                                                "<new/>",
+                                                0)));
 
         assertThat(rejectionMessage(stopped, new VmInput.ChangeSpec(spec.withCpus(9))))
                 .contains("--from-libvirt");
-        assertThat(rejectionMessage(stopped, new VmInput.ChangeSpec(MIRROR_SPEC))).contains("--from-libvirt");
+        assertThat(rejectionMessage(stopped, new VmInput.ChangeSpec(MIRROR_SPEC)))
+                .contains("--from-libvirt");
         assertThat(vmAfterChange(stopped, spec.withPriority(7)).spec().priority()).isEqualTo(7);
         assertThat(vmAfterChange(stopped, edited).spec()).isEqualTo(edited);
         assertThat(stateAfter(stopped, new VmInput.Start()))

@@ -1,39 +1,40 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.BETA_MEMORY_CLAIMED;
-import static dev.belay.decision.Samples.FAILOVER_DISARMED;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.mirroredVm;
 import static dev.belay.decision.Samples.downServer;
+import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.memoryClaim;
+import static dev.belay.decision.Samples.mirroredVm;
 import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.vm;
-import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.vmInFailover;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.MemoryClaim;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.VmPriority;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
@@ -47,7 +48,6 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
@@ -73,7 +73,8 @@ class VmDampingTest {
     private static final VmInput FENCE_PROVED = new VmInput.FenceProved(ALPHA, I2, PROOF);
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
-        return VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted
+        return VmStateMachine.decide(state, context, input)
+                        instanceof Accepted<VmEvent, VmAction> accepted
                 ? applyEvents(state, accepted.events())
                 : state;
     }
@@ -105,7 +106,11 @@ class VmDampingTest {
 
         @Test
         void prefersAnotherServer() {
-            assertThat(stateAfter(FAILING_OVER, context(QUARANTINED_BETA, upServer(ALPHA, I2, 2048)), FENCE_PROVED))
+            assertThat(
+                            stateAfter(
+                                    FAILING_OVER,
+                                    context(QUARANTINED_BETA, upServer(ALPHA, I2, 2048)),
+                                    FENCE_PROVED))
                     .isInstanceOfSatisfying(
                             Placing.class,
                             placing -> assertThat(placing.candidate()).isEqualTo(ALPHA));
@@ -113,7 +118,11 @@ class VmDampingTest {
 
         @Test
         void usesQuarantinedServerAsLastResortAndReportsIt() {
-            var state = stateAfter(FAILING_OVER, context(downServer(ALPHA, I2), QUARANTINED_BETA), FENCE_PROVED);
+            var state =
+                    stateAfter(
+                            FAILING_OVER,
+                            context(downServer(ALPHA, I2), QUARANTINED_BETA),
+                            FENCE_PROVED);
 
             assertThat(state)
                     .isInstanceOfSatisfying(
@@ -207,9 +216,12 @@ class VmDampingTest {
 
         @Test
         void repeatedlyFailingVmIsNotRelocated() {
-            var backingOff = new BackingOff(vmInFailover().withFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
+            var backingOff =
+                    new BackingOff(
+                            vmInFailover().withFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
 
-            assertThat(stateAfter(backingOff, BOTH_UP, new VmInput.BackOffElapsed(E7))).isInstanceOf(Placing.class);
+            assertThat(stateAfter(backingOff, BOTH_UP, new VmInput.BackOffElapsed(E7)))
+                    .isInstanceOf(Placing.class);
             assertThat(stateAfter(backingOff, FAILOVER_DISARMED, new VmInput.BackOffElapsed(E7)))
                     .isInstanceOfSatisfying(
                             Starting.class,
@@ -220,9 +232,17 @@ class VmDampingTest {
         void manualStartMayUseAnyServer() {
             var context = disarmedContext(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
 
-            assertThat(stateAfter(new Stopped(vm(DesiredState.STOPPED)), context, new VmInput.Start()))
+            assertThat(
+                            stateAfter(
+                                    new Stopped(vm(DesiredState.STOPPED)),
+                                    context,
+                                    new VmInput.Start()))
                     .isInstanceOf(Placing.class);
-            assertThat(stateAfter(VmEventHandler.INITIAL_STATE, context, new VmInput.Create(SPEC, true)))
+            assertThat(
+                            stateAfter(
+                                    VmEventHandler.INITIAL_STATE,
+                                    context,
+                                    new VmInput.Create(SPEC, true)))
                     .isInstanceOf(Placing.class);
         }
 
@@ -254,7 +274,10 @@ class VmDampingTest {
                         Optional.empty(),
                         Optional.empty());
 
-        assertThat(VmExplanation.of(new Running(enabledVm(), ALPHA_REPLICA), context(fencingSuspended).view()))
+        assertThat(
+                        VmExplanation.of(
+                                new Running(enabledVm(), ALPHA_REPLICA),
+                                context(fencingSuspended).view()))
                 .contains("Last seen running on server alpha", "not responding")
                 .contains("belay server confirm-off alpha --yes-i-checked");
     }
@@ -267,7 +290,9 @@ class VmDampingTest {
         private VmDecisionContext contextWithBeta(int freeMiB, MemoryClaim... claims) {
             return contextWithView(
                     new ClusterView(
-                            List.of(upServer(BETA, I1, freeMiB)), Optional.empty(), List.of(claims)));
+                            List.of(upServer(BETA, I1, freeMiB)),
+                            Optional.empty(),
+                            List.of(claims)));
         }
 
         @Test
@@ -288,7 +313,8 @@ class VmDampingTest {
                 vms.put(name, runningOnAlpha(name, name.equals("high") ? 2 : 1));
             }
             for (var input : List.of(new VmInput.ServerLost(ALPHA, I2, List.of()), FENCE_PROVED)) {
-                vms.replaceAll((_, vm) -> stateAfter(vm, contextWithBeta(3192, claims(vms.values())), input));
+                vms.replaceAll((_, vm) ->
+                        stateAfter(vm, contextWithBeta(3192, claims(vms.values())), input));
             }
 
             assertThat(vms.get("high")).isInstanceOf(Placing.class);
@@ -297,7 +323,11 @@ class VmDampingTest {
                     .isInstanceOfSatisfying(
                             Waiting.class,
                             low ->
-                                    assertThat(VmExplanation.of(stateAfter(low, betaFull, backOffElapsed), betaFull.view()))
+                                    assertThat(
+                                                    VmExplanation.of(
+                                                            stateAfter(
+                                                                    low, betaFull, backOffElapsed),
+                                                            betaFull.view()))
                                             .contains(
                                                     "beta: only 192 MiB of 8192",
                                                     "3000 MiB needed"));
@@ -318,16 +348,26 @@ class VmDampingTest {
 
         @Test
         void placesVmThatFitsAlongsideHigherPriorityVm() {
-            assertThat(stateAfter(waiting, contextWithBeta(4096 + MEMORY_MIB, memoryClaim("db", 10, 4096)), backOffElapsed))
+            assertThat(
+                            stateAfter(
+                                    waiting,
+                                    contextWithBeta(4096 + MEMORY_MIB, memoryClaim("db", 10, 4096)),
+                                    backOffElapsed))
                     .isInstanceOf(Placing.class);
         }
 
         @Test
         void sumsAllHigherPriorityClaims() {
-            var claims = new MemoryClaim[] {memoryClaim("db", 10, 2048), memoryClaim("mail", 5, 2048)};
+            var claims =
+                    new MemoryClaim[] {memoryClaim("db", 10, 2048), memoryClaim("mail", 5, 2048)};
 
-            assertThat(stateAfter(waiting, contextWithBeta(4096, claims), backOffElapsed)).isInstanceOf(Waiting.class);
-            assertThat(stateAfter(waiting, contextWithBeta(4096 + MEMORY_MIB, claims), backOffElapsed))
+            assertThat(stateAfter(waiting, contextWithBeta(4096, claims), backOffElapsed))
+                    .isInstanceOf(Waiting.class);
+            assertThat(
+                            stateAfter(
+                                    waiting,
+                                    contextWithBeta(4096 + MEMORY_MIB, claims),
+                                    backOffElapsed))
                     .isInstanceOf(Placing.class);
         }
 
@@ -348,8 +388,18 @@ class VmDampingTest {
         void stopsYieldingAfterTimeout() {
             assertThat(VmPendingActions.pendingActions(waiting))
                     .contains(new VmAction.SchedulePriorityTimeout(VmPriority.YIELD_TIMEOUT, E7));
-            assertThat(stateAfter(waiting, BETA_MEMORY_CLAIMED, new VmInput.PriorityWaitElapsed(E8))).isEqualTo(waiting);
-            assertThat(stateAfter(waiting, BETA_MEMORY_CLAIMED, new VmInput.PriorityWaitElapsed(E7))).isInstanceOf(Placing.class);
+            assertThat(
+                            stateAfter(
+                                    waiting,
+                                    BETA_MEMORY_CLAIMED,
+                                    new VmInput.PriorityWaitElapsed(E8)))
+                    .isEqualTo(waiting);
+            assertThat(
+                            stateAfter(
+                                    waiting,
+                                    BETA_MEMORY_CLAIMED,
+                                    new VmInput.PriorityWaitElapsed(E7)))
+                    .isInstanceOf(Placing.class);
         }
 
         @Test
@@ -358,10 +408,14 @@ class VmDampingTest {
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB, ALPHA));
             assertThat(VmPriority.memoryClaim(waiting, Optional.empty()))
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB));
-            assertThat(VmPriority.memoryClaim(new Running(enabledVm(), ALPHA_REPLICA), Optional.empty())).isEmpty();
             assertThat(
                             VmPriority.memoryClaim(
-                                    new FailingOver(vm(DesiredState.STOPPED), ALPHA_REPLICA), Optional.empty()))
+                                    new Running(enabledVm(), ALPHA_REPLICA), Optional.empty()))
+                    .isEmpty();
+            assertThat(
+                            VmPriority.memoryClaim(
+                                    new FailingOver(vm(DesiredState.STOPPED), ALPHA_REPLICA),
+                                    Optional.empty()))
                     .isEmpty();
         }
 
@@ -374,23 +428,30 @@ class VmDampingTest {
                             new Stopped(enabledVm()),
                             new Starting(enabledVm(), ALPHA_REPLICA),
                             new VmState.Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of()),
-                            new VmState.Syncing(pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0),
+                            new VmState.Syncing(
+                                    pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0),
                             new VmState.Lockstep(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
                             new VmState.GoingSolo(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
                             new VmState.Stopping(enabledVm(), ALPHA_REPLICA, false, false),
                             new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1)))) {
-                assertThat(VmPriority.memoryClaim(state, Optional.empty())).as("%s", state).isEmpty();
+                assertThat(VmPriority.memoryClaim(state, Optional.empty()))
+                        .as("%s", state)
+                        .isEmpty();
             }
         }
 
         @Test
         void memoryClaimExcludesServersThatRefusedOrHaveOutdatedDisks() {
             var refusals =
-                    List.of(new PlacementRefusal(BETA, "full", true), new PlacementRefusal(ALPHA, "unreachable", false));
+                    List.of(
+                            new PlacementRefusal(BETA, "full", true),
+                            new PlacementRefusal(ALPHA, "unreachable", false));
 
             assertThat(VmPriority.memoryClaim(new Waiting(enabledVm(), refusals), Optional.empty()))
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB, BETA));
-            assertThat(VmPriority.memoryClaim(new Waiting(mirroredVm(), List.of()), Optional.empty()))
+            assertThat(
+                            VmPriority.memoryClaim(
+                                    new Waiting(mirroredVm(), List.of()), Optional.empty()))
                     .hasValueSatisfying(
                             claim -> assertThat(claim.placement().only()).containsExactly(ALPHA));
         }

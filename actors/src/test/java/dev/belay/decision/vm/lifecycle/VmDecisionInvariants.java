@@ -29,7 +29,8 @@ import java.util.stream.Stream;
 public final class VmDecisionInvariants {
     private VmDecisionInvariants() {}
 
-    public static void check(VmState initialState, VmInput input, Accepted<VmEvent, VmAction> decision) {
+    public static void check(
+            VmState initialState, VmInput input, Accepted<VmEvent, VmAction> decision) {
         var state = initialState;
         Optional<RunRight> activeRunRight = RunRights.current(initialState);
         Optional<RunRight> grantedRunRight = Optional.empty();
@@ -43,15 +44,21 @@ public final class VmDecisionInvariants {
                     assertThat(upToDate.isEmpty() || upToDate.contains(runRight.server()))
                             .as("%s is on a server with up-to-date disks: %s", runRight, upToDate)
                             .isTrue();
-                    assertThat(activeRunRight).as("no other run right may be active when %s is granted", runRight).isEmpty();
-                    assertThat(runRight.epoch()).as("the epoch increases by one").isEqualTo(epochBeforeEvent.next());
+                    assertThat(activeRunRight)
+                            .as("no other run right may be active when %s is granted", runRight)
+                            .isEmpty();
+                    assertThat(runRight.epoch())
+                            .as("the epoch increases by one")
+                            .isEqualTo(epochBeforeEvent.next());
                     assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(runRight.epoch());
                     activeRunRight = Optional.of(runRight);
                     grantedRunRight = activeRunRight;
                 }
                 case VmEvent.ReplicaEnded(_, var runRight, _, _) -> {
                     assertThat(activeRunRight).contains(runRight);
-                    assertThat(isTerminationReport(input, runRight)).as("%s must show that %s has terminated", input, runRight).isTrue();
+                    assertThat(isTerminationReport(input, runRight))
+                            .as("%s must show that %s has terminated", input, runRight)
+                            .isTrue();
                     assertOtherCopiesOutdated(state, stateBeforeEvent, runRight);
                     activeRunRight = Optional.empty();
                 }
@@ -91,7 +98,9 @@ public final class VmDecisionInvariants {
                     activeRunRight = Optional.empty();
                 }
                 case VmEvent.PairGranted(_, var primary, var secondary) -> {
-                    assertThat(VmStateMachine.vm(state).isGrowing() && diskLender(stateBeforeEvent).isEmpty())
+                    assertThat(
+                                    VmStateMachine.vm(state).isGrowing()
+                                            && diskLender(stateBeforeEvent).isEmpty())
                             .as("no second disk copy may be created during a resize")
                             .isFalse();
                     assertThat(activeRunRight).contains(primary);
@@ -99,7 +108,10 @@ public final class VmDecisionInvariants {
                     // epoch.
                     assertThat(diskLender(stateBeforeEvent).orElse(secondary)).isEqualTo(secondary);
                     assertThat(secondary.epoch())
-                            .isEqualTo(diskLender(stateBeforeEvent).isPresent() ? epochBeforeEvent : epochBeforeEvent.next());
+                            .isEqualTo(
+                                    diskLender(stateBeforeEvent).isPresent()
+                                            ? epochBeforeEvent
+                                            : epochBeforeEvent.next());
                     assertThat(secondary.server()).isNotEqualTo(primary.server());
                 }
                 case VmEvent.LockstepReached(_, var primary, var secondary) ->
@@ -120,7 +132,8 @@ public final class VmDecisionInvariants {
                                         assertThat(syncing.primary()).isEqualTo(primary);
                                         assertThat(syncing.secondary()).isEqualTo(mirror);
                                     });
-                    assertThat(upToDateServers(state)).containsOnly(primary.server(), mirror.server());
+                    assertThat(upToDateServers(state))
+                            .containsOnly(primary.server(), mirror.server());
                     assertThat(mirror(state)).contains(mirror);
                 }
                 // A mirror that stays up to date may be shut down only after the guest has stopped.
@@ -130,7 +143,8 @@ public final class VmDecisionInvariants {
                     assertThat(mirror(state)).isEmpty();
                     assertThat(stateBeforeEvent)
                             .isInstanceOfAny(VmState.Waiting.class, VmState.FailingOver.class);
-                    assertThat(upToDateServers(state)).isSubsetOf(primary.server(), mirror.server());
+                    assertThat(upToDateServers(state))
+                            .isSubsetOf(primary.server(), mirror.server());
                     assertThat(upToDateServers(state)).contains(mirror.server());
                 }
                 case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) -> {
@@ -150,7 +164,9 @@ public final class VmDecisionInvariants {
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _)
                         when mirror(stateBeforeEvent).isPresent() -> {
-                    assertThat(activeRunRight).as("only the replica that runs the guest can win").contains(winner);
+                    assertThat(activeRunRight)
+                            .as("only the replica that runs the guest can win")
+                            .contains(winner);
                     assertThat(mirror(stateBeforeEvent)).contains(loser);
                     assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
                     assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
@@ -176,7 +192,8 @@ public final class VmDecisionInvariants {
                     activeRunRight = Optional.of(winner);
                 }
                 case VmEvent.LoserEnded(_, var runRight, _) -> {
-                    assertThat(VmStateMachine.vm(stateBeforeEvent).terminatingReplicas()).contains(runRight);
+                    assertThat(VmStateMachine.vm(stateBeforeEvent).terminatingReplicas())
+                            .contains(runRight);
                     assertThat(
                                     stateBeforeEvent instanceof VmState.FailingOver
                                             ? input.equals(new VmInput.PeerVouchExpired(runRight))
@@ -197,12 +214,16 @@ public final class VmDecisionInvariants {
                 case VmEvent.DiskGrowthEnded _ -> assertThat(upToDateServers(state)).hasSize(1);
                 case VmEvent.FailoverEnded(_, var report) -> {
                     assertThat(report.steps()).isNotEmpty();
-                    boolean stopRequested = report.steps().getLast().description().startsWith("stop requested");
+                    boolean stopRequested =
+                            report.steps().getLast().description().startsWith("stop requested");
                     assertThat(report.endedAt().isPresent() && report.to().isPresent())
                             .as("a failover ends with a restart or a stop request: %s", report)
                             .isNotEqualTo(stopRequested);
                 }
-                default -> assertThat(VmStateMachine.lastEpoch(state)).as("%s", event).isEqualTo(epochBeforeEvent);
+                default ->
+                        assertThat(VmStateMachine.lastEpoch(state))
+                                .as("%s", event)
+                                .isEqualTo(epochBeforeEvent);
             }
             assertThat(RunRights.current(state))
                     .as("the active run right after %s", event)
@@ -233,9 +254,11 @@ public final class VmDecisionInvariants {
                 .isTrue();
         for (var action : decision.actions()) {
             switch (action) {
-                case VmAction.StartReplica(var runRight, _, _) -> assertThat(grantedRunRight).contains(runRight);
+                case VmAction.StartReplica(var runRight, _, _) ->
+                        assertThat(grantedRunRight).contains(runRight);
                 case VmAction.StopReplica(var runRight, _) ->
-                        assertThat(runRight.epoch().isAfter(VmStateMachine.lastEpoch(initialState))).isFalse();
+                        assertThat(runRight.epoch().isAfter(VmStateMachine.lastEpoch(initialState)))
+                                .isFalse();
                 case VmAction.GoSolo(var winner, var loser) -> {
                     assertThat(activeRunRight).as("%s", action).contains(winner);
                     assertThat(loser).isNotEqualTo(winner);
@@ -265,27 +288,36 @@ public final class VmDecisionInvariants {
                 default -> {}
             }
         }
-        assertThat(applyEvents(initialState, decision.events())).as("state after replaying the events").isEqualTo(state);
+        assertThat(applyEvents(initialState, decision.events()))
+                .as("state after replaying the events")
+                .isEqualTo(state);
     }
 
     /**
      * Asserts that, once a guest may have written, only the disk copies that received all of its
      * writes count as up to date.
      */
-    private static void assertOtherCopiesOutdated(VmState state, VmState before, RunRight runRight) {
+    private static void assertOtherCopiesOutdated(
+            VmState state, VmState before, RunRight runRight) {
         if (VmStateMachine.vm(state).spec().isMirrored()) {
             var expected =
                     Stream.concat(
-                                    diskLender(before).isPresent() ? Stream.of() : Stream.of(runRight),
+                                    diskLender(before).isPresent()
+                                            ? Stream.of()
+                                            : Stream.of(runRight),
                                     mirror(before).stream())
                             .map(RunRight::server)
                             .collect(Collectors.toSet());
-            assertThat(upToDateServers(state)).as("up-to-date servers after %s may have written", runRight).isEqualTo(expected);
+            assertThat(upToDateServers(state))
+                    .as("up-to-date servers after %s may have written", runRight)
+                    .isEqualTo(expected);
         }
     }
 
     private static Optional<RunRight> diskLender(VmState state) {
-        return state instanceof VmState.Present present ? present.vm().diskLender() : Optional.empty();
+        return state instanceof VmState.Present present
+                ? present.vm().diskLender()
+                : Optional.empty();
     }
 
     private static Optional<RunRight> mirror(VmState state) {

@@ -1,14 +1,14 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.lockstepVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -16,6 +16,7 @@ import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -24,7 +25,6 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.spec.OnPowerOff;
@@ -37,7 +37,8 @@ import org.junit.jupiter.api.Test;
 /** Tests a VM whose guest powers itself off, or is running but unhealthy. */
 class VmGuestTest {
     private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
-    private static final Lockstep LOCKSTEP = new Lockstep(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
+    private static final Lockstep LOCKSTEP =
+            new Lockstep(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
     private static final VmInput POWERED_OFF =
             new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.POWERED_OFF, "the guest powered off");
 
@@ -92,16 +93,22 @@ class VmGuestTest {
 
         @Test
         void restartsAutomaticallyWhenPolicyIsRestart() {
-            var starting = stateAfter(new Running(vmThatRestartsOnPowerOff(), ALPHA_REPLICA), POWERED_OFF);
+            var starting =
+                    stateAfter(new Running(vmThatRestartsOnPowerOff(), ALPHA_REPLICA), POWERED_OFF);
 
             assertThat(starting).isInstanceOf(Starting.class);
-            assertThat(VmStateMachine.vm(starting).failoverCount()).as("a power-off is not a failover").isZero();
-            assertThat(VmStateMachine.vm(starting).failures()).as("a power-off still increases the restart backoff").isEqualTo(1);
+            assertThat(VmStateMachine.vm(starting).failoverCount())
+                    .as("a power-off is not a failover")
+                    .isZero();
+            assertThat(VmStateMachine.vm(starting).failures())
+                    .as("a power-off still increases the restart backoff")
+                    .isEqualTo(1);
         }
 
         @Test
         void stopsBothLockstepReplicas() {
-            var decision = assertAccepted(LOCKSTEP, new VmInput.LockstepGuestPoweredOff(ALPHA_REPLICA));
+            var decision =
+                    assertAccepted(LOCKSTEP, new VmInput.LockstepGuestPoweredOff(ALPHA_REPLICA));
             var stopping = applyEvents(LOCKSTEP, decision.events());
 
             assertThat(decision.actions())
@@ -110,7 +117,11 @@ class VmGuestTest {
                             new VmAction.StopReplica(ALPHA_REPLICA, true));
             assertThat(stopping).isInstanceOf(Stopping.class);
             assertThat(VmStateMachine.vm(stopping).failoverCount()).isZero();
-            assertThat(stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "killed")))
+            assertThat(
+                            stateAfter(
+                                    stopping,
+                                    new VmInput.ReplicaGone(
+                                            ALPHA_REPLICA, Cause.STOPPED, "killed")))
                     .isInstanceOf(Stopped.class);
         }
 
@@ -125,7 +136,11 @@ class VmGuestTest {
          */
         @Test
         void ignoresPowerOffOfSecondary() {
-            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, new VmInput.LockstepGuestPoweredOff(BETA_REPLICA)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    LOCKSTEP,
+                                    BOTH_UP,
+                                    new VmInput.LockstepGuestPoweredOff(BETA_REPLICA)))
                     .isInstanceOf(Ignored.class);
         }
     }
@@ -146,17 +161,27 @@ class VmGuestTest {
                     .isEqualTo(VmExplanation.Protection.PROTECTED);
             assertThat(VmExplanation.protection(unhealthy, BOTH_UP.view()))
                     .isEqualTo(VmExplanation.Protection.DEGRADED);
-            assertThat(VmStateMachine.decide(unhealthy, BOTH_UP, report)).isInstanceOf(Ignored.class);
-            assertThat(VmPendingActions.pendingActions(unhealthy)).contains(new VmAction.CheckGuestHealth(ALPHA_REPLICA));
+            assertThat(VmStateMachine.decide(unhealthy, BOTH_UP, report))
+                    .isInstanceOf(Ignored.class);
+            assertThat(VmPendingActions.pendingActions(unhealthy))
+                    .contains(new VmAction.CheckGuestHealth(ALPHA_REPLICA));
 
-            var recovered = stateAfter(unhealthy, new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.empty()));
+            var recovered =
+                    stateAfter(
+                            unhealthy,
+                            new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.empty()));
             assertThat(recovered).isEqualTo(RUNNING);
-            assertThat(VmPendingActions.pendingActions(recovered)).doesNotContain(new VmAction.CheckGuestHealth(ALPHA_REPLICA));
+            assertThat(VmPendingActions.pendingActions(recovered))
+                    .doesNotContain(new VmAction.CheckGuestHealth(ALPHA_REPLICA));
         }
 
         @Test
         void ignoresReportFromOtherReplica() {
-            assertThat(VmStateMachine.decide(RUNNING, BOTH_UP, new VmInput.GuestHealthReported(BETA_REPLICA, PROBLEM)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    RUNNING,
+                                    BOTH_UP,
+                                    new VmInput.GuestHealthReported(BETA_REPLICA, PROBLEM)))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -164,11 +189,21 @@ class VmGuestTest {
         void reportsKillAfterShutdownTimeout() {
             var killReason = "killed after 600 s: the guest did not power off";
             var stopping = stateAfter(RUNNING, new VmInput.Stop(false));
-            var withProblem = stateAfter(stopping, new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(killReason)));
-            var decision = assertAccepted(withProblem, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, killReason));
+            var withProblem =
+                    stateAfter(
+                            stopping,
+                            new VmInput.GuestHealthReported(
+                                    ALPHA_REPLICA, Optional.of(killReason)));
+            var decision =
+                    assertAccepted(
+                            withProblem,
+                            new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, killReason));
 
-            assertThat(decision.events()).contains(new VmEvent.ReplicaEnded(AT, ALPHA_REPLICA, killReason, false));
-            assertThat(VmExplanation.of(applyEvents(withProblem, decision.events()), BOTH_UP.view()))
+            assertThat(decision.events())
+                    .contains(new VmEvent.ReplicaEnded(AT, ALPHA_REPLICA, killReason, false));
+            assertThat(
+                            VmExplanation.of(
+                                    applyEvents(withProblem, decision.events()), BOTH_UP.view()))
                     .startsWith("Stopped at " + AT + ": " + killReason);
         }
     }
@@ -176,7 +211,9 @@ class VmGuestTest {
     @Test
     void explainsThatVmWasStoppedOnRequest() {
         var stopping = stateAfter(RUNNING, new VmInput.Stop(false));
-        var stopped = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "stopped"));
+        var stopped =
+                stateAfter(
+                        stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "stopped"));
 
         assertThat(VmExplanation.of(stopped, BOTH_UP.view())).startsWith("Stopped as requested.");
         assertThat(VmPendingActions.pendingActions(stopped)).isEqualTo(List.of());

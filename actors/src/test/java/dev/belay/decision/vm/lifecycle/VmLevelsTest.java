@@ -1,24 +1,24 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.ServerName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Placement;
-import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.util.Collections;
 import java.util.List;

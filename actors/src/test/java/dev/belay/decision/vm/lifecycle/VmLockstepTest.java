@@ -1,12 +1,14 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
@@ -15,8 +17,6 @@ import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
 import static dev.belay.decision.Samples.PAIR_SPEC;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
@@ -25,18 +25,20 @@ import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.Failover;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.Failover;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.RunRights;
@@ -44,19 +46,17 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.explanation.VmExplanation.Protection;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -70,15 +70,20 @@ import org.junit.jupiter.api.Test;
  */
 class VmLockstepTest {
     private static final Running RUNNING = new Running(lockstepVm(), ALPHA_REPLICA);
-    private static final Pairing PAIRING = new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
+    private static final Pairing PAIRING =
+            new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
             new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
     private static final Lockstep LOCKSTEP =
-            new Lockstep(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
+            new Lockstep(
+                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA);
     private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
     private static final VmAction KILL_PRIMARY = new VmAction.StopReplica(ALPHA_REPLICA, true);
 
-    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+    private static Accepted<VmEvent, VmAction> assertAccepted(
+            VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         return (Accepted<VmEvent, VmAction>) decision;
@@ -126,7 +131,11 @@ class VmLockstepTest {
 
         @Test
         void startsSyncWhenSecondaryIsReady() {
-            assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.SecondaryReady(BETA_REPLICA, PAIR_ADDRESS)))
+            assertThat(
+                            assertAccepted(
+                                    SYNCING,
+                                    BOTH_UP,
+                                    new VmInput.SecondaryReady(BETA_REPLICA, PAIR_ADDRESS)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
@@ -140,16 +149,23 @@ class VmLockstepTest {
         void primaryGoesSoloAfterLosingPeerDuringSync() {
             var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs");
             assertThat(assertAccepted(SYNCING, BOTH_UP, peerLost).actions())
-                    .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
+                    .containsExactly(
+                            new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
             var solo = stateAfter(SYNCING, peerLost);
             assertThat(solo).isInstanceOf(GoingSolo.class);
-            assertThat(VmPendingActions.pendingActions(solo)).contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+            assertThat(VmPendingActions.pendingActions(solo))
+                    .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
         }
 
         /** Lockstep is committed only after both servers have confirmed the sync (safety.md 22). */
         @Test
         void asksSecondaryToConfirmWhenPrimaryCompletesSync() {
-            assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+            assertThat(
+                            assertAccepted(
+                                    SYNCING,
+                                    BOTH_UP,
+                                    new VmInput.SyncCompleted(
+                                            ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
@@ -170,10 +186,15 @@ class VmLockstepTest {
             assertThat(VmPendingActions.pendingActions(SYNCING))
                     .contains(
                             new VmAction.PrepareSecondary(
-                                    BETA_REPLICA, ALPHA_REPLICA, PairPurpose.LOCKSTEP, PAIR_SPEC, DiskHistory.HAS_RUN));
+                                    BETA_REPLICA,
+                                    ALPHA_REPLICA,
+                                    PairPurpose.LOCKSTEP,
+                                    PAIR_SPEC,
+                                    DiskHistory.HAS_RUN));
             for (int attempt = 0; attempt < 2; attempt++) {
                 assertThat(assertAccepted(SYNCING, BOTH_UP, ready).actions())
-                        .contains(new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
+                        .contains(
+                                new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
                 assertThat(assertAccepted(SYNCING, BOTH_UP, syncCompleted).actions())
                         .contains(new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
             }
@@ -183,24 +204,37 @@ class VmLockstepTest {
         void dropsSecondaryThatDoesNotConfirmInTime() {
             var decision = assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncTimedOut(E8));
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
+                    .containsExactly(
+                            new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
             var solo = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
-            var unpaired = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var unpaired =
+                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmExplanation.of(unpaired, BOTH_UP.view()))
                     .contains("beta: the second server did not confirm within 10 s");
-            var cleanedUp = stateAfter(unpaired, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
+            var cleanedUp =
+                    stateAfter(unpaired, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8)))
+                    .isInstanceOf(Pairing.class);
         }
 
         @Test
         void ignoresStaleTimeoutAndConfirmation() {
             var newSecondary = new RunRight(ALPHA_REPLICA.vm(), E8.next(), BETA, I1);
             var syncing =
-                    new Syncing(lockstepVm().with(E8.next()), ALPHA_REPLICA, newSecondary, SyncStage.LOCKSTEP, 100);
+                    new Syncing(
+                            lockstepVm().with(E8.next()),
+                            ALPHA_REPLICA,
+                            newSecondary,
+                            SyncStage.LOCKSTEP,
+                            100);
             assertThat(VmStateMachine.decide(syncing, BOTH_UP, new VmInput.SyncTimedOut(E8)))
                     .isInstanceOf(Ignored.class);
-            assertThat(VmStateMachine.decide(syncing, BOTH_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    syncing,
+                                    BOTH_UP,
+                                    new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isInstanceOf(Ignored.class);
             assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, new VmInput.SyncTimedOut(E8)))
                     .isInstanceOf(Ignored.class);
@@ -208,9 +242,14 @@ class VmLockstepTest {
 
         @Test
         void bothCopiesAreUpToDateInLockstep() {
-            var state = (Lockstep) stateAfter(SYNCING, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
+            var state =
+                    (Lockstep)
+                            stateAfter(
+                                    SYNCING,
+                                    new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
             assertThat(state.vm().upToDateServers()).containsExactly(ALPHA, BETA);
-            assertThat(VmExplanation.protection(state, BOTH_UP.view())).isEqualTo(Protection.PROTECTED);
+            assertThat(VmExplanation.protection(state, BOTH_UP.view()))
+                    .isEqualTo(Protection.PROTECTED);
         }
 
         /**
@@ -220,7 +259,10 @@ class VmLockstepTest {
         @Test
         void notifiesBothReplicasAsSoonAsLockstepIsCommitted() {
             assertThat(
-                            assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA))
+                            assertAccepted(
+                                            SYNCING,
+                                            BOTH_UP,
+                                            new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA))
                                     .actions())
                     .contains(
                             new VmAction.CheckRunningInLockstep(ALPHA_REPLICA, BETA_REPLICA),
@@ -231,7 +273,9 @@ class VmLockstepTest {
         void ignoresConfirmationAfterServerLoss() {
             assertThat(
                             VmStateMachine.decide(
-                                    SYNCING, ONLY_BETA_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
+                                    SYNCING,
+                                    ONLY_BETA_UP,
+                                    new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -241,9 +285,11 @@ class VmLockstepTest {
             var vm = lockstepVm().with(E8.next());
             assertThat(
                             VmStateMachine.decide(
-                                    new Syncing(vm, ALPHA_REPLICA, newSecondary, SyncStage.DISKS, 0),
+                                    new Syncing(
+                                            vm, ALPHA_REPLICA, newSecondary, SyncStage.DISKS, 0),
                                     BOTH_UP,
-                                    new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SyncCompleted(
+                                            ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
@@ -255,7 +301,8 @@ class VmLockstepTest {
                             VmStateMachine.decide(
                                     new Lockstep(vm, ALPHA_REPLICA, newSecondary),
                                     BOTH_UP,
-                                    new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
+                                    new VmInput.PeerLost(
+                                            ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -263,16 +310,34 @@ class VmLockstepTest {
         void recordsOnlySignificantProgress() {
             var syncingDisks = stateAfter(SYNCING, syncAdvanced(SyncStage.DISKS, 10));
             assertThat(syncingDisks)
-                    .isEqualTo(new Syncing(SYNCING.vm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 10));
+                    .isEqualTo(
+                            new Syncing(
+                                    SYNCING.vm(),
+                                    ALPHA_REPLICA,
+                                    BETA_REPLICA,
+                                    SyncStage.DISKS,
+                                    10));
             var enteringLockstep = stateAfter(syncingDisks, syncAdvanced(SyncStage.LOCKSTEP, 0));
             assertThat(enteringLockstep)
-                    .isEqualTo(new Syncing(SYNCING.vm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.LOCKSTEP, 0));
+                    .isEqualTo(
+                            new Syncing(
+                                    SYNCING.vm(),
+                                    ALPHA_REPLICA,
+                                    BETA_REPLICA,
+                                    SyncStage.LOCKSTEP,
+                                    0));
             assertThat(VmStateMachine.decide(SYNCING, BOTH_UP, syncAdvanced(SyncStage.DISKS, 9)))
                     .isInstanceOf(Ignored.class);
-            assertThat(VmStateMachine.decide(syncingDisks, BOTH_UP, syncAdvanced(SyncStage.DISKS, 100)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    syncingDisks, BOTH_UP, syncAdvanced(SyncStage.DISKS, 100)))
                     .as("completion is not recorded, because the next stage follows immediately")
                     .isInstanceOf(Ignored.class);
-            assertThat(VmStateMachine.decide(enteringLockstep, BOTH_UP, syncAdvanced(SyncStage.LOCKSTEP, 50)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    enteringLockstep,
+                                    BOTH_UP,
+                                    syncAdvanced(SyncStage.LOCKSTEP, 50)))
                     .as("progress is not recorded while the guest is paused")
                     .isInstanceOf(Ignored.class);
         }
@@ -283,18 +348,26 @@ class VmLockstepTest {
 
         @Test
         void retriesFailedSyncAfterBackoff() {
-            var state = stateAfter(SYNCING, new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "disk full"));
+            var state =
+                    stateAfter(
+                            SYNCING,
+                            new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "disk full"));
             assertThat(state).isInstanceOf(Running.class);
             assertThat(VmStateMachine.decide(state, BOTH_UP, new VmInput.Tick()))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
-                                    List.of(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8))));
+                                    List.of(
+                                            new VmAction.ScheduleBackOffEnd(
+                                                    Duration.ofSeconds(1), E8))));
             assertThat(VmExplanation.of(state, BOTH_UP.view())).contains("beta: disk full");
             // The previous secondary must terminate before the retry.
-            assertThat(stateAfter(state, new VmInput.BackOffElapsed(E8))).isInstanceOf(Running.class);
-            var cleanedUp = stateAfter(state, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
+            assertThat(stateAfter(state, new VmInput.BackOffElapsed(E8)))
+                    .isInstanceOf(Running.class);
+            var cleanedUp =
+                    stateAfter(state, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8)))
+                    .isInstanceOf(Pairing.class);
         }
 
         /**
@@ -313,8 +386,15 @@ class VmLockstepTest {
                                 SyncStage.LOCKSTEP,
                                 0);
                 state = stateAfter(state, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
-                state = stateAfter(state, new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs"));
-                var decision = assertAccepted(state, BOTH_UP, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                state =
+                        stateAfter(
+                                state,
+                                new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs"));
+                var decision =
+                        assertAccepted(
+                                state,
+                                BOTH_UP,
+                                new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
                 assertThat(decision.actions())
                         .filteredOn(VmAction.ScheduleBackOffEnd.class::isInstance)
                         .singleElement()
@@ -326,7 +406,11 @@ class VmLockstepTest {
 
         @Test
         void triesThirdServerBeforeRetryingFailedServer() {
-            var threeServers = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192), upServer(GAMMA, I1, 4096));
+            var threeServers =
+                    context(
+                            upServer(ALPHA, I2, 8192),
+                            upServer(BETA, I1, 8192),
+                            upServer(GAMMA, I1, 4096));
             var state =
                     stateAfter(
                             stateAfter(
@@ -345,8 +429,12 @@ class VmLockstepTest {
         @Test
         void primaryGoesSoloWhenSecondaryDiesDuringSync() {
             var decision =
-                    assertAccepted(SYNCING, BOTH_UP, new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
-            assertThat(decision.actions()).contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+                    assertAccepted(
+                            SYNCING,
+                            BOTH_UP,
+                            new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
+            assertThat(decision.actions())
+                    .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
             var state = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(state.winner()).isEqualTo(ALPHA_REPLICA);
             assertThat(state.vm().terminatingReplicas()).isEmpty();
@@ -365,7 +453,8 @@ class VmLockstepTest {
                             applyEvents(SYNCING, decision.events()),
                             ONLY_BETA_UP,
                             new VmInput.PeerVouchExpired(BETA_REPLICA));
-            var fenced = stateAfter(unpaired, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, I2, PROOF));
+            var fenced =
+                    stateAfter(unpaired, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, I2, PROOF));
             assertThat(fenced)
                     .isInstanceOfSatisfying(
                             VmState.Waiting.class,
@@ -380,7 +469,8 @@ class VmLockstepTest {
         void doesNotPairWhileFailoverIsDisarmed() {
             var state = stateAfter(RUNNING, FAILOVER_DISARMED, new VmInput.Tick());
             assertThat(state).isInstanceOf(Running.class);
-            assertThat(VmExplanation.of(state, FAILOVER_DISARMED.view())).contains("disarmed until");
+            assertThat(VmExplanation.of(state, FAILOVER_DISARMED.view()))
+                    .contains("disarmed until");
         }
 
         /**
@@ -403,12 +493,16 @@ class VmLockstepTest {
             assertThat(stateAfter(RUNNING, lowMemory, new VmInput.Tick()))
                     .as("falls back to a mirror")
                     .isInstanceOf(Pairing.class);
-            var mirrored = RUNNING.vm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
-            var state = stateAfter(new Running(mirrored, ALPHA_REPLICA), lowMemory, new VmInput.Tick());
-            assertThat(VmStateMachine.decide(state, lowMemory, new VmInput.Tick())).isInstanceOf(Ignored.class);
+            var mirrored =
+                    RUNNING.vm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
+            var state =
+                    stateAfter(new Running(mirrored, ALPHA_REPLICA), lowMemory, new VmInput.Tick());
+            assertThat(VmStateMachine.decide(state, lowMemory, new VmInput.Tick()))
+                    .isInstanceOf(Ignored.class);
             assertThat(VmExplanation.of(state, lowMemory.view()))
                     .contains("beta: only 2047 MiB of 8192", "2048 MiB needed");
-            assertThat(VmExplanation.protection(state, lowMemory.view())).isEqualTo(Protection.DEGRADED);
+            assertThat(VmExplanation.protection(state, lowMemory.view()))
+                    .isEqualTo(Protection.DEGRADED);
         }
     }
 
@@ -417,7 +511,10 @@ class VmLockstepTest {
         @Test
         void secondaryTakesOverWhenPrimaryDies() {
             var decision =
-                    assertAccepted(LOCKSTEP, BOTH_UP, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "crashed"));
+                    assertAccepted(
+                            LOCKSTEP,
+                            BOTH_UP,
+                            new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "crashed"));
             assertThat(decision.actions())
                     .startsWith(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA))
                     .contains(KILL_PRIMARY);
@@ -434,7 +531,9 @@ class VmLockstepTest {
                             solo,
                             ONLY_BETA_UP,
                             new VmInput.SoloDone(
-                                    BETA_REPLICA, ALPHA_REPLICA, List.of(new VmInput.Timing("promoted", 40))));
+                                    BETA_REPLICA,
+                                    ALPHA_REPLICA,
+                                    List.of(new VmInput.Timing("promoted", 40))));
             var report = ((Running) state).vm().reports().getLast();
             assertThat(report.from()).isEqualTo(ALPHA);
             assertThat(report.to()).contains(BETA);
@@ -447,18 +546,23 @@ class VmLockstepTest {
         void primaryGoesSoloWhenSecondaryHangs() {
             assertThat(stateAfter(LOCKSTEP, new VmInput.ReplicaHung(BETA_REPLICA, "timed out")))
                     .isInstanceOfSatisfying(
-                            GoingSolo.class, solo -> assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA));
+                            GoingSolo.class,
+                            solo -> assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
         @Test
         void firstReplicaToReportPeerLossWins() {
-            var solo = stateAfter(LOCKSTEP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
+            var solo =
+                    stateAfter(
+                            LOCKSTEP,
+                            new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
             assertThat(((GoingSolo) solo).winner()).isEqualTo(BETA_REPLICA);
             assertThat(
                             VmStateMachine.decide(
                                     solo,
                                     BOTH_UP,
-                                    new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
+                                    new VmInput.PeerLost(
+                                            ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -483,13 +587,15 @@ class VmLockstepTest {
                                     8192,
                                     Optional.empty(),
                                     Optional.of(Samples.QEMU)));
-            assertThat(VmStateMachine.decide(LOCKSTEP, betaUnreachable, serverLost(ALPHA_REPLICA))).isInstanceOf(Ignored.class);
+            assertThat(VmStateMachine.decide(LOCKSTEP, betaUnreachable, serverLost(ALPHA_REPLICA)))
+                    .isInstanceOf(Ignored.class);
         }
 
         @Test
         void bothCopiesStayUpToDateWhenBothServersAreLost() {
             var bothDown = context(downServer(ALPHA, I2), downServer(BETA, I1));
-            var failingOver = (VmState.FailingOver) stateAfter(LOCKSTEP, bothDown, serverLost(ALPHA_REPLICA));
+            var failingOver =
+                    (VmState.FailingOver) stateAfter(LOCKSTEP, bothDown, serverLost(ALPHA_REPLICA));
             assertThat(failingOver.lostReplica()).isEqualTo(ALPHA_REPLICA);
             assertThat(failingOver.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(failingOver.vm().terminatingReplicas()).containsExactly(BETA_REPLICA);
@@ -507,25 +613,39 @@ class VmLockstepTest {
         void winnerThatDiesRestartsFromItsOwnDisk() {
             var solo = stateAfter(LOCKSTEP, serverLost(ALPHA_REPLICA));
             var state =
-                    stateAfter(solo, ONLY_BETA_UP, new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
+                    stateAfter(
+                            solo,
+                            ONLY_BETA_UP,
+                            new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
             assertThat(RunRights.current(state).orElseThrow().server()).isEqualTo(BETA);
             assertThat(VmStateMachine.vm(state).upToDateServers()).containsExactly(BETA);
         }
 
         @Test
         void repeatsKillUntilLoserTerminates() {
-            var solo = stateAfter(LOCKSTEP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
+            var solo =
+                    stateAfter(
+                            LOCKSTEP,
+                            new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
             assertThat(VmPendingActions.pendingActions(solo)).contains(KILL_PRIMARY);
-            var loserTerminated = stateAfter(solo, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
-            assertThat(VmPendingActions.pendingActions(loserTerminated)).doesNotContain(KILL_PRIMARY);
+            var loserTerminated =
+                    stateAfter(solo, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+            assertThat(VmPendingActions.pendingActions(loserTerminated))
+                    .doesNotContain(KILL_PRIMARY);
         }
 
         @Test
         void deletionWaitsForLoserToTerminate() {
-            var vm = lockstepVm().withDesiredState(DesiredState.STOPPED, false).withTerminatingReplica(BETA_REPLICA);
+            var vm =
+                    lockstepVm()
+                            .withDesiredState(DesiredState.STOPPED, false)
+                            .withTerminatingReplica(BETA_REPLICA);
             var deleting = stateAfter(new VmState.Stopped(vm), new VmInput.Delete(false));
             assertThat(deleting).isInstanceOf(VmState.Stopped.class);
-            assertThat(stateAfter(deleting, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
+            assertThat(
+                            stateAfter(
+                                    deleting,
+                                    new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
                     .isEqualTo(new VmState.Absent(E7, DiskChange.orphanedDisksAfterDeletion(vm)));
         }
 
@@ -540,9 +660,14 @@ class VmLockstepTest {
                             assertAccepted(
                                     new Running(lockstepVm().with(E8), ALPHA_REPLICA),
                                     BOTH_UP,
-                                    new VmInput.SyncCompleted(ALPHA_REPLICA, abandonedSecondary, List.of())))
+                                    new VmInput.SyncCompleted(
+                                            ALPHA_REPLICA, abandonedSecondary, List.of())))
                     .isEqualTo(
-                            Samples.accepted(List.of(), List.of(new VmAction.GoSolo(ALPHA_REPLICA, abandonedSecondary))));
+                            Samples.accepted(
+                                    List.of(),
+                                    List.of(
+                                            new VmAction.GoSolo(
+                                                    ALPHA_REPLICA, abandonedSecondary))));
         }
     }
 
@@ -555,18 +680,26 @@ class VmLockstepTest {
                             Samples.accepted(
                                     List.of(),
                                     List.of(
-                                            new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, true),
+                                            new VmAction.ForceCheckpoint(
+                                                    ALPHA_REPLICA, BETA_REPLICA, true),
                                             new VmAction.ScheduleHandOver(
                                                     Duration.ofSeconds(1),
                                                     ALPHA_REPLICA,
                                                     BETA_REPLICA,
                                                     true))));
-            assertThat(stateAfter(LOCKSTEP, new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, true)))
+            assertThat(
+                            stateAfter(
+                                    LOCKSTEP,
+                                    new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, true)))
                     .isInstanceOfSatisfying(
                             GoingSolo.class,
                             solo -> assertThat(solo.winner()).isEqualTo(BETA_REPLICA));
             var oldSecondary = new RunRight(ALPHA_REPLICA.vm(), E7, BETA, I1);
-            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, new VmInput.HandOver(ALPHA_REPLICA, oldSecondary, true)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    LOCKSTEP,
+                                    BOTH_UP,
+                                    new VmInput.HandOver(ALPHA_REPLICA, oldSecondary, true)))
                     .as("delayed handover of an earlier pair")
                     .isInstanceOf(Ignored.class);
         }
@@ -591,24 +724,34 @@ class VmLockstepTest {
             var running = new Running(lockstepVm().with(E8), ALPHA_REPLICA);
             assertThat(VmPendingActions.pendingActions(running))
                     .contains(new VmAction.CheckRunning(ALPHA_REPLICA, ProtectionLevel.SYSTEM));
-            var lowered = stateAfter(running, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
+            var lowered =
+                    stateAfter(running, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
             assertThat(VmPendingActions.pendingActions(lowered))
                     .contains(new VmAction.CheckRunning(ALPHA_REPLICA, ProtectionLevel.RESTART));
         }
 
         @Test
         void loweringLevelKeepsPrimary() {
-            var solo = (GoingSolo) stateAfter(LOCKSTEP, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
+            var solo =
+                    (GoingSolo)
+                            stateAfter(
+                                    LOCKSTEP,
+                                    new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
             assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA);
-            var state = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var state =
+                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmStateMachine.vm(state).reports()).isEmpty();
-            assertThat(VmStateMachine.decide(state, BOTH_UP, new VmInput.Tick())).isInstanceOf(Ignored.class);
+            assertThat(VmStateMachine.decide(state, BOTH_UP, new VmInput.Tick()))
+                    .isInstanceOf(Ignored.class);
         }
 
         @Test
         void gracefulStopSplitsPairFirst() {
             var solo = stateAfter(LOCKSTEP, new VmInput.Stop(false));
-            assertThat(stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+            assertThat(
+                            stateAfter(
+                                    solo,
+                                    new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             VmState.Stopping.class,
                             stopping -> assertThat(stopping.kill()).isFalse());
@@ -632,16 +775,23 @@ class VmLockstepTest {
                                                     "raw",
                                                     0)))
                             .withLevel(ProtectionLevel.SYSTEM);
-            assertThat(VmStateMachine.decide(VmEventHandler.INITIAL_STATE, BOTH_UP, new VmInput.Create(spec, true)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    VmEventHandler.INITIAL_STATE,
+                                    BOTH_UP,
+                                    new VmInput.Create(spec, true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
-                            rejected -> assertThat(rejected.message()).contains("disk 'root' is SHARED"));
+                            rejected ->
+                                    assertThat(rejected.message())
+                                            .contains("disk 'root' is SHARED"));
         }
 
         @Test
         void onlyLockstepRejectsSecureBoot() {
             var spec = SPEC.withFirmware(dev.belay.model.spec.Firmware.UEFI_SECURE);
-            assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT))).isEmpty();
+            assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT)))
+                    .isEmpty();
             assertThat(
                             VmStateMachine.decide(
                                     VmEventHandler.INITIAL_STATE,
@@ -659,11 +809,18 @@ class VmLockstepTest {
             var spec = SPEC.atLevel(ProtectionLevel.COMPONENT);
             var onlyOnAlpha =
                     spec.withPlacement(
-                            new dev.belay.model.spec.Placement(List.of(ALPHA), List.of(), List.of()));
-            assertThat(VmStateMachine.decide(VmEventHandler.INITIAL_STATE, BOTH_UP, new VmInput.Create(onlyOnAlpha, true)))
+                            new dev.belay.model.spec.Placement(
+                                    List.of(ALPHA), List.of(), List.of()));
+            assertThat(
+                            VmStateMachine.decide(
+                                    VmEventHandler.INITIAL_STATE,
+                                    BOTH_UP,
+                                    new VmInput.Create(onlyOnAlpha, true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
-                            rejected -> assertThat(rejected.message()).contains("COMPONENT", "two servers"));
+                            rejected ->
+                                    assertThat(rejected.message())
+                                            .contains("COMPONENT", "two servers"));
         }
     }
 
@@ -681,7 +838,8 @@ class VmLockstepTest {
             var state =
                     stateAfter(
                             starting,
-                            new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "timed out", true, false));
+                            new VmInput.ReplicaStartFailed(
+                                    ALPHA_REPLICA, "timed out", true, false));
             assertThat(VmStateMachine.vm(state).upToDateServers()).isEqualTo(Set.of(ALPHA));
             assertThat(state).isInstanceOf(VmState.Waiting.class);
         }
@@ -703,28 +861,35 @@ class VmLockstepTest {
 
         @Test
         void otherCopyStaysUpToDateWhenGuestNeverRan() {
-            var starting = new VmState.Starting(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
+            var starting =
+                    new VmState.Starting(
+                            lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
             var startFailed = new VmInput.ReplicaStartFailed(BETA_REPLICA, "no memory", true, true);
             assertThat(stateAfter(starting, startFailed))
                     .isInstanceOfSatisfying(
                             VmState.Placing.class,
                             placing -> {
                                 assertThat(placing.candidate()).isEqualTo(ALPHA);
-                                assertThat(placing.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+                                assertThat(placing.vm().upToDateServers())
+                                        .containsExactly(ALPHA, BETA);
                             });
             var stopping = stateAfter(starting, new VmInput.Stop(true));
-            assertThat(VmStateMachine.vm(stateAfter(stopping, startFailed)).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vm(stateAfter(stopping, startFailed)).upToDateServers())
+                    .containsExactly(ALPHA, BETA);
         }
 
         /** The disks count as modified unless the server reports that the guest never ran. */
         @Test
         void otherCopyIsOutdatedWhenGuestMayHaveRun() {
-            var starting = new VmState.Starting(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
+            var starting =
+                    new VmState.Starting(
+                            lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
             var stopping = stateAfter(starting, new VmInput.Stop(true));
             for (var state : List.of(starting, stopping)) {
                 for (var input :
                         List.of(
-                                new VmInput.ReplicaStartFailed(BETA_REPLICA, "timed out", true, false),
+                                new VmInput.ReplicaStartFailed(
+                                        BETA_REPLICA, "timed out", true, false),
                                 new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"),
                                 serverLost(BETA_REPLICA),
                                 new VmInput.FenceProved(BETA, I1, PROOF))) {
@@ -734,7 +899,8 @@ class VmLockstepTest {
                 }
             }
             var started = new VmInput.ReplicaStarted(BETA_REPLICA, "pid 1", List.of());
-            assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers()).containsExactly(BETA);
+            assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers())
+                    .containsExactly(BETA);
         }
 
         @Test
@@ -745,7 +911,8 @@ class VmLockstepTest {
                             new VmInput.Reserved(BETA, I1, E8));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).isEmpty();
             var started = new VmInput.ReplicaStarted(BETA_REPLICA, "pid 1", List.of());
-            assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers()).containsExactly(BETA);
+            assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers())
+                    .containsExactly(BETA);
         }
 
         /** Once the VM has run, a server must not recreate missing disks from their image. */
@@ -756,9 +923,11 @@ class VmLockstepTest {
             assertThat(diskHistoryOf(waiting)).isEqualTo(new DiskHistory(E7, false));
             var starting = new VmState.Starting(VmStateMachine.vm(waiting).with(E8), BETA_REPLICA);
             var serverLost = new VmInput.ServerLost(BETA, I1, List.of());
-            assertThat(diskHistoryOf(stateAfter(starting, serverLost))).isEqualTo(new DiskHistory(E7, false));
+            assertThat(diskHistoryOf(stateAfter(starting, serverLost)))
+                    .isEqualTo(new DiskHistory(E7, false));
             var started = new VmInput.ReplicaStarted(BETA_REPLICA, "pid 1", List.of());
-            assertThat(diskHistoryOf(stateAfter(starting, started))).isEqualTo(new DiskHistory(E7, true));
+            assertThat(diskHistoryOf(stateAfter(starting, started)))
+                    .isEqualTo(new DiskHistory(E7, true));
         }
 
         private static DiskHistory diskHistoryOf(VmState state) {

@@ -1,16 +1,16 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.context;
+import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.upServer;
-import static dev.belay.decision.Samples.enabledVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -35,11 +35,13 @@ import org.junit.jupiter.api.Test;
 class VmMigrationRequestTest {
     private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
 
-    private static Decision<VmEvent, VmAction> decide(VmState state, VmDecisionContext context, VmInput input) {
+    private static Decision<VmEvent, VmAction> decide(
+            VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input);
     }
 
-    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+    private static Accepted<VmEvent, VmAction> assertAccepted(
+            VmState state, VmDecisionContext context, VmInput input) {
         var decision = decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         return (Accepted<VmEvent, VmAction>) decision;
@@ -52,7 +54,11 @@ class VmMigrationRequestTest {
     @Test
     void migratesToRequestedServerEvenIfAnotherHasMoreCapacity() {
         var gamma = new ServerName("gamma");
-        var context = context(upServer(ALPHA, I2, 4096), upServer(BETA, I1, 1024), upServer(gamma, I1, 8192));
+        var context =
+                context(
+                        upServer(ALPHA, I2, 4096),
+                        upServer(BETA, I1, 1024),
+                        upServer(gamma, I1, 8192));
         var afterRequest = stateAfter(RUNNING, context, new VmInput.Migrate(BETA));
 
         var pairing = (Pairing) stateAfter(afterRequest, context, new VmInput.Tick());
@@ -73,8 +79,16 @@ class VmMigrationRequestTest {
     @Test
     void lockstepVmDropsSecondaryWhenTargetIsThirdServer() {
         var gamma = new ServerName("gamma");
-        var context = context(upServer(ALPHA, I2, 4096), upServer(BETA, I1, 4096), upServer(gamma, I1, 4096));
-        var afterRequest = stateAfter(new Lockstep(lockstepVm(), ALPHA_REPLICA, BETA_REPLICA), context, new VmInput.Migrate(gamma));
+        var context =
+                context(
+                        upServer(ALPHA, I2, 4096),
+                        upServer(BETA, I1, 4096),
+                        upServer(gamma, I1, 4096));
+        var afterRequest =
+                stateAfter(
+                        new Lockstep(lockstepVm(), ALPHA_REPLICA, BETA_REPLICA),
+                        context,
+                        new VmInput.Migrate(gamma));
 
         assertThat(assertAccepted(afterRequest, context, new VmInput.Tick()).events())
                 .filteredOn(VmEvent.SoloGranted.class::isInstance)
@@ -89,7 +103,9 @@ class VmMigrationRequestTest {
         assertThat(decide(RUNNING, betaFull, new VmInput.Migrate(BETA)))
                 .isInstanceOfSatisfying(
                         Rejected.class,
-                        rejected -> assertThat(rejected.message()).contains("to server beta", "only 1 MiB"));
+                        rejected ->
+                                assertThat(rejected.message())
+                                        .contains("to server beta", "only 1 MiB"));
         assertThat(decide(new Stopped(enabledVm()), BOTH_UP, new VmInput.Migrate(BETA)))
                 .isInstanceOf(Rejected.class);
         assertThat(decide(RUNNING, BOTH_UP, new VmInput.Migrate(ALPHA)))
@@ -100,17 +116,35 @@ class VmMigrationRequestTest {
     void clearsTargetWhenMigrationCompletesOrIsAbandoned() {
         var afterRequest = (Present) stateAfter(RUNNING, BOTH_UP, new VmInput.Migrate(BETA));
         assertThat(afterRequest.vm().migrationTarget()).contains(BETA);
-        assertThat(((Present) stateAfter(afterRequest, BOTH_UP, new VmInput.Stop(true))).vm().migrationTarget()).isEmpty();
-        assertThat(((Present) stateAfter(afterRequest, BOTH_UP, new VmInput.Migrate(ALPHA))).vm().migrationTarget()).isEmpty();
+        assertThat(
+                        ((Present) stateAfter(afterRequest, BOTH_UP, new VmInput.Stop(true)))
+                                .vm()
+                                .migrationTarget())
+                .isEmpty();
+        assertThat(
+                        ((Present) stateAfter(afterRequest, BOTH_UP, new VmInput.Migrate(ALPHA)))
+                                .vm()
+                                .migrationTarget())
+                .isEmpty();
 
         var onTarget = new Running(afterRequest.vm(), BETA_REPLICA);
         var event = new VmEvent.VmStabilized(BOTH_UP.at(), BETA_REPLICA.epoch());
-        assertThat(((Present) VmEventHandler.apply(onTarget, event)).vm().migrationTarget()).isEmpty();
+        assertThat(((Present) VmEventHandler.apply(onTarget, event)).vm().migrationTarget())
+                .isEmpty();
 
         var onlyAlpha = context(upServer(ALPHA, I2, 4096));
-        assertThat(((Present) stateAfter(afterRequest, onlyAlpha, new VmInput.Tick())).vm().migrationTarget()).isEmpty();
+        assertThat(
+                        ((Present) stateAfter(afterRequest, onlyAlpha, new VmInput.Tick()))
+                                .vm()
+                                .migrationTarget())
+                .isEmpty();
 
-        var failedRepeatedly = new Running(afterRequest.vm().withSecondarySearch(5, List.of()), ALPHA_REPLICA);
-        assertThat(((Present) stateAfter(failedRepeatedly, BOTH_UP, new VmInput.Tick())).vm().migrationTarget()).isEmpty();
+        var failedRepeatedly =
+                new Running(afterRequest.vm().withSecondarySearch(5, List.of()), ALPHA_REPLICA);
+        assertThat(
+                        ((Present) stateAfter(failedRepeatedly, BOTH_UP, new VmInput.Tick()))
+                                .vm()
+                                .migrationTarget())
+                .isEmpty();
     }
 }

@@ -1,14 +1,17 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
+import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
@@ -18,30 +21,30 @@ import static dev.belay.decision.Samples.MIRROR_ADDRESS;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.mirroredVm;
-import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.FailureHistory;
-import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerStateMachineTest;
+import dev.belay.decision.vm.explanation.VmEvacuationStatus;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.state.DiskChange;
@@ -50,7 +53,6 @@ import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Pairing;
@@ -60,17 +62,15 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.decision.vm.explanation.VmEvacuationStatus;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.explanation.VmExplanation.Protection;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -85,20 +85,26 @@ import org.junit.jupiter.api.Test;
  */
 class VmMirrorTest {
     private static final Running UNMIRRORED = new Running(mirroredVm(), ALPHA_REPLICA);
-    private static final Pairing PAIRING = new Pairing(mirroredVm(), ALPHA_REPLICA, BETA, List.of());
+    private static final Pairing PAIRING =
+            new Pairing(mirroredVm(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
             new Syncing(mirroredVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 0);
     private static final Running MIRRORED =
-            new Running(mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+            new Running(
+                    mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    ALPHA_REPLICA);
     private static final VmInput TICK = new VmInput.Tick();
     private static final VmAction STOP_MIRROR = new VmAction.StopReplica(BETA_REPLICA, true);
     private static final VmAction GO_SOLO = new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA);
     private static final VmInput WRITE_MISSED =
             new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write did not reach both disks");
-    private static final VmInput MIRROR_DIED = new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed");
-    private static final VmInput PRIMARY_DIED = new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "crashed");
+    private static final VmInput MIRROR_DIED =
+            new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed");
+    private static final VmInput PRIMARY_DIED =
+            new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "crashed");
 
-    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+    private static Accepted<VmEvent, VmAction> assertAccepted(
+            VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         var accepted = (Accepted<VmEvent, VmAction>) decision;
@@ -124,7 +130,8 @@ class VmMirrorTest {
         return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
     }
 
-    private static List<VmEvacuationStatus> evacuationStatuses(Present state, VmDecisionContext context, boolean restartVms) {
+    private static List<VmEvacuationStatus> evacuationStatuses(
+            Present state, VmDecisionContext context, boolean restartVms) {
         return VmEvacuationStatus.of(
                 ServerStateMachineTest.LIVE,
                 new ServerState.Maintenance(AT, restartVms),
@@ -157,7 +164,8 @@ class VmMirrorTest {
                             Samples.accepted(
                                     List.of(new VmEvent.PairingTried(AT, BETA, List.of())),
                                     List.of(new VmAction.Reserve(BETA, E8, 0))));
-            assertThat(VmPendingActions.pendingActions(PAIRING)).contains(new VmAction.Reserve(BETA, E8, 0));
+            assertThat(VmPendingActions.pendingActions(PAIRING))
+                    .contains(new VmAction.Reserve(BETA, E8, 0));
         }
 
         /**
@@ -169,13 +177,17 @@ class VmMirrorTest {
             var refusal = new VmInput.ReservationRefused(BETA, E8, "full");
             assertThat(stateAfter(SYNCING, refusal)).isInstanceOf(VmState.GoingSolo.class);
             assertIgnored(SYNCING, BOTH_UP, new VmInput.ReservationRefused(ALPHA, E8, "full"));
-            assertIgnored(SYNCING, BOTH_UP, new VmInput.ReservationRefused(BETA, E8.next(), "full"));
+            assertIgnored(
+                    SYNCING, BOTH_UP, new VmInput.ReservationRefused(BETA, E8.next(), "full"));
         }
 
         @Test
         void startsCreatingMirrorAsSoonAsVmRuns() {
             var starting = new Starting(mirroredVm(), ALPHA_REPLICA);
-            assertThat(stateAfter(starting, new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of())))
+            assertThat(
+                            stateAfter(
+                                    starting,
+                                    new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of())))
                     .isInstanceOf(Pairing.class);
         }
 
@@ -194,7 +206,9 @@ class VmMirrorTest {
                 for (var context :
                         List.of(
                                 context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096, qemu)),
-                                context(upServer(ALPHA, I2, 8192, qemu), upServer(BETA, I1, 4096)))) {
+                                context(
+                                        upServer(ALPHA, I2, 8192, qemu),
+                                        upServer(BETA, I1, 4096)))) {
                     assertThat(stateAfter(UNMIRRORED, context, TICK)).isInstanceOf(Pairing.class);
                     assertThat(
                                     PairEligibility.candidates(
@@ -227,24 +241,42 @@ class VmMirrorTest {
             assertThat(VmPendingActions.pendingActions(SYNCING))
                     .contains(
                             new VmAction.PrepareSecondary(
-                                    BETA_REPLICA, ALPHA_REPLICA, PairPurpose.MIRROR, MIRROR_SPEC, DiskHistory.HAS_RUN),
+                                    BETA_REPLICA,
+                                    ALPHA_REPLICA,
+                                    PairPurpose.MIRROR,
+                                    MIRROR_SPEC,
+                                    DiskHistory.HAS_RUN),
                             new VmAction.Reserve(BETA, E8, 0));
             assertThat(
                             assertAccepted(
                                             SYNCING,
                                             BOTH_UP,
-                                            new VmInput.SecondaryReady(BETA_REPLICA, MIRROR_ADDRESS))
+                                            new VmInput.SecondaryReady(
+                                                    BETA_REPLICA, MIRROR_ADDRESS))
                                     .actions())
-                    .containsExactly(new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, MIRROR_ADDRESS));
+                    .containsExactly(
+                            new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, MIRROR_ADDRESS));
         }
 
         @Test
         void recordsProgressOfCurrentStageInTenPercentSteps() {
             assertIgnored(SYNCING, BOTH_UP, syncAdvanced(SyncStage.MIRROR, 9));
             assertThat(stateAfter(SYNCING, syncAdvanced(SyncStage.MIRROR, 10)))
-                    .isEqualTo(new Syncing(SYNCING.vm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 10));
+                    .isEqualTo(
+                            new Syncing(
+                                    SYNCING.vm(),
+                                    ALPHA_REPLICA,
+                                    BETA_REPLICA,
+                                    SyncStage.MIRROR,
+                                    10));
             assertIgnored(SYNCING, BOTH_UP, syncAdvanced(SyncStage.MEMORY, 90));
-            var lockstepSync = new Syncing(mirroredVm().with(ProtectionLevel.SYSTEM), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+            var lockstepSync =
+                    new Syncing(
+                            mirroredVm().with(ProtectionLevel.SYSTEM),
+                            ALPHA_REPLICA,
+                            BETA_REPLICA,
+                            SyncStage.DISKS,
+                            0);
             assertIgnored(lockstepSync, BOTH_UP, syncAdvanced(SyncStage.MIRROR, 90));
         }
 
@@ -258,11 +290,17 @@ class VmMirrorTest {
             assertThat(assertAccepted(SYNCING, BOTH_UP, syncCompleted).actions())
                     .contains(new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
             var mirrorReached = new VmEvent.MirrorReached(AT, ALPHA_REPLICA, BETA_REPLICA);
-            assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
+            assertThat(
+                            assertAccepted(
+                                    SYNCING,
+                                    BOTH_UP,
+                                    new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(mirrorReached),
-                                    List.of(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, E8))));
+                                    List.of(
+                                            new VmAction.ScheduleStabilized(
+                                                    VmRecovery.STABLE_RUN_TIME, E8))));
             var running = (Running) applyEvents(SYNCING, List.of(mirrorReached));
             assertThat(running.runRight()).isEqualTo(ALPHA_REPLICA);
             assertThat(running.vm().mirror()).contains(BETA_REPLICA);
@@ -276,7 +314,8 @@ class VmMirrorTest {
 
         @Test
         void ignoresConfirmationAfterServerLoss() {
-            assertIgnored(SYNCING, ONLY_BETA_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
+            assertIgnored(
+                    SYNCING, ONLY_BETA_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
         }
 
         @Test
@@ -285,7 +324,8 @@ class VmMirrorTest {
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
             var solo = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
-            var unmirrored = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var unmirrored =
+                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmExplanation.of(unmirrored, BOTH_UP.view()))
                     .contains("Only this server has")
                     .contains("beta: the second server did not confirm within 10 s");
@@ -301,16 +341,25 @@ class VmMirrorTest {
         @Test
         void retriesAfterBackoffWhenMirrorDies() {
             var solo = stateAfter(SYNCING, MIRROR_DIED);
-            var decision = assertAccepted(solo, BOTH_UP, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var decision =
+                    assertAccepted(
+                            solo,
+                            BOTH_UP,
+                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(decision.actions())
                     .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8));
             var unmirrored = applyEvents(solo, decision.events());
-            assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
+            assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(E8)))
+                    .isInstanceOf(Pairing.class);
         }
 
         @Test
         void newMirrorCountsTowardBackoffUntilStable() {
-            var newlyMirrored = (Running) stateAfter(SYNCING, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
+            var newlyMirrored =
+                    (Running)
+                            stateAfter(
+                                    SYNCING,
+                                    new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
             assertThat(newlyMirrored.vm().secondarySearch().failures()).isEqualTo(1);
             assertThat(VmPendingActions.pendingActions(newlyMirrored))
                     .contains(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, E8));
@@ -322,7 +371,10 @@ class VmMirrorTest {
         /** The guest has run long enough to count as stable, but its mirror has not. */
         @Test
         void guestStabilizationKeepsMirrorFailureCount() {
-            var newlyMirrored = new Running(MIRRORED.vm().withFailures(1).withSecondarySearch(1, List.of()), ALPHA_REPLICA);
+            var newlyMirrored =
+                    new Running(
+                            MIRRORED.vm().withFailures(1).withSecondarySearch(1, List.of()),
+                            ALPHA_REPLICA);
             var stabilized = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(E7));
             assertThat(stabilized.vm().failures()).isZero();
             assertThat(stabilized.vm().secondarySearch().failures()).isEqualTo(1);
@@ -384,13 +436,16 @@ class VmMirrorTest {
             var twoServers = context(upServer(ALPHA, I2, 8192), quarantined);
             assertThat(stateAfter(UNMIRRORED, twoServers, TICK))
                     .isInstanceOfSatisfying(
-                            Pairing.class, pairing -> assertThat(pairing.candidate()).isEqualTo(BETA));
+                            Pairing.class,
+                            pairing -> assertThat(pairing.candidate()).isEqualTo(BETA));
             assertThat(VmExplanation.protection(MIRRORED, twoServers.view()))
                     .isEqualTo(Protection.PROTECTED);
-            var threeServers = context(upServer(ALPHA, I2, 8192), quarantined, upServer(GAMMA, I1, 4096));
+            var threeServers =
+                    context(upServer(ALPHA, I2, 8192), quarantined, upServer(GAMMA, I1, 4096));
             assertThat(stateAfter(UNMIRRORED, threeServers, TICK))
                     .isInstanceOfSatisfying(
-                            Pairing.class, pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
+                            Pairing.class,
+                            pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
         }
 
         private static ServerView quarantined(ServerView server) {
@@ -411,8 +466,10 @@ class VmMirrorTest {
         private static void assertNoMirrorCreated(VmDecisionContext context, String reason) {
             var state = stateAfter(UNMIRRORED, context, TICK);
             assertThat(state).isInstanceOf(Running.class);
-            assertThat(VmExplanation.of(state, context.view())).contains("Only this server has", reason);
-            assertThat(VmExplanation.protection(state, context.view())).isEqualTo(Protection.DEGRADED);
+            assertThat(VmExplanation.of(state, context.view()))
+                    .contains("Only this server has", reason);
+            assertThat(VmExplanation.protection(state, context.view()))
+                    .isEqualTo(Protection.DEGRADED);
             assertIgnored(state, context, TICK);
             assertThat(stateAfter(state, BOTH_UP, TICK)).isInstanceOf(Pairing.class);
         }
@@ -438,17 +495,23 @@ class VmMirrorTest {
             assertMirrorDropped(WRITE_MISSED, BOTH_UP);
             var solo = stateAfter(MIRRORED, WRITE_MISSED);
             assertThat(VmPendingActions.pendingActions(solo)).contains(STOP_MIRROR);
-            var unmirrored = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var unmirrored =
+                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(unmirrored).isInstanceOf(Running.class);
-            var cleanedUp = stateAfter(unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
+            var cleanedUp =
+                    stateAfter(
+                            unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8)))
+                    .isInstanceOf(Pairing.class);
         }
 
         /** Only the server that runs the guest is trusted to report a lost peer (safety.md 7). */
         @Test
         void ignoresPeerLossReportedByMirror() {
             assertIgnored(
-                    MIRRORED, BOTH_UP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
+                    MIRRORED,
+                    BOTH_UP,
+                    new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
         }
 
         @Test
@@ -469,11 +532,16 @@ class VmMirrorTest {
             assertMirrorDropped(TICK, EVACUATING_BETA);
             assertThat(betaEvacuationStatuses(MIRRORED))
                     .containsExactly(
-                            new VmEvacuationStatus(ALPHA_REPLICA.vm(), true, "dropping its mirror on this server"));
+                            new VmEvacuationStatus(
+                                    ALPHA_REPLICA.vm(),
+                                    true,
+                                    "dropping its mirror on this server"));
         }
 
         private static List<VmEvacuationStatus> betaEvacuationStatuses(Present state) {
-            var beta = new ServerState.Server(BETA, I1, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
+            var beta =
+                    new ServerState.Server(
+                            BETA, I1, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
             return VmEvacuationStatus.of(
                     new ServerState.Fenced(beta, PROOF, FailureHistory.NONE),
                     new ServerState.Maintenance(AT, false),
@@ -483,11 +551,18 @@ class VmMirrorTest {
 
         @Test
         void replacesMirrorWithSecondaryOnUpgradeToLockstep() {
-            var decision = assertAccepted(MIRRORED, BOTH_UP, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            var decision =
+                    assertAccepted(
+                            MIRRORED,
+                            BOTH_UP,
+                            new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
             var solo = applyEvents(MIRRORED, decision.events());
-            var unmirrored = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
-            var cleanedUp = stateAfter(unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            var unmirrored =
+                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var cleanedUp =
+                    stateAfter(
+                            unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
             assertThat(assertAccepted(cleanedUp, BOTH_UP, TICK).actions())
                     .containsExactly(new VmAction.Reserve(BETA, E8.next(), 2 * MEMORY_MIB));
         }
@@ -498,7 +573,8 @@ class VmMirrorTest {
          */
         @Test
         void keepsMirrorWhilePrimaryIsUnreachable() {
-            var alphaUnreachable = context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
+            var alphaUnreachable =
+                    context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
             for (var input : List.of(MIRROR_DIED, serverLost(BETA_REPLICA))) {
                 assertIgnored(MIRRORED, alphaUnreachable, input);
             }
@@ -508,13 +584,19 @@ class VmMirrorTest {
                             new VmAction.CheckRunning(BETA_REPLICA, ProtectionLevel.RESTART),
                             new VmAction.CheckIncarnation(BETA, I1));
             var failingOver = stateAfter(MIRRORED, serverLost(ALPHA_REPLICA));
-            assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vm(failingOver).upToDateServers())
+                    .containsExactly(ALPHA, BETA);
         }
 
         @Test
         void defersUpgradeToLockstepUntilPrimaryIsReachable() {
-            var alphaUnreachable = context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
-            var upgraded = stateAfter(MIRRORED, alphaUnreachable, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            var alphaUnreachable =
+                    context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
+            var upgraded =
+                    stateAfter(
+                            MIRRORED,
+                            alphaUnreachable,
+                            new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(upgraded).isInstanceOf(Running.class);
             assertThat(VmStateMachine.vm(upgraded).upToDateServers()).containsExactly(ALPHA, BETA);
             assertIgnored(upgraded, alphaUnreachable, TICK);
@@ -533,9 +615,16 @@ class VmMirrorTest {
             var oldMirror = runRight(E8, GAMMA, I1);
             var vm = mirroredVm().with(E8.next()).withMirror(runRight(E8.next(), BETA, I1));
             var state = new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
-            assertThat(assertAccepted(state, BOTH_UP, new VmInput.PeerLost(ALPHA_REPLICA, oldMirror, "no connection")))
+            assertThat(
+                            assertAccepted(
+                                    state,
+                                    BOTH_UP,
+                                    new VmInput.PeerLost(
+                                            ALPHA_REPLICA, oldMirror, "no connection")))
                     .isEqualTo(
-                            Samples.accepted(List.of(), List.of(new VmAction.GoSolo(ALPHA_REPLICA, oldMirror))));
+                            Samples.accepted(
+                                    List.of(),
+                                    List.of(new VmAction.GoSolo(ALPHA_REPLICA, oldMirror))));
             assertIgnored(state, BOTH_UP, new VmInput.ReplicaGone(oldMirror, Cause.STOPPED, ""));
         }
     }
@@ -570,11 +659,14 @@ class VmMirrorTest {
             var failingOver = (FailingOver) applyEvents(MIRRORED, decision.events());
             assertThat(VmPendingActions.pendingActions(failingOver)).contains(STOP_MIRROR);
             assertThat(failingOver.vm().upToDateServers()).containsExactly(ALPHA, BETA);
-            var placing = stateAfter(failingOver, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, I2, PROOF));
+            var placing =
+                    stateAfter(
+                            failingOver, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, I2, PROOF));
             assertThat(placing)
                     .isInstanceOfSatisfying(
                             Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
-            var starting = stateAfter(placing, ONLY_BETA_UP, new VmInput.Reserved(BETA, I1, E8.next()));
+            var starting =
+                    stateAfter(placing, ONLY_BETA_UP, new VmInput.Reserved(BETA, I1, E8.next()));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
@@ -586,7 +678,10 @@ class VmMirrorTest {
         void fencedPrimaryNeverGoesSolo() {
             var failingOver = stateAfter(MIRRORED, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
             assertIgnored(failingOver, ONLY_BETA_UP, WRITE_MISSED);
-            assertIgnored(failingOver, ONLY_BETA_UP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
+            assertIgnored(
+                    failingOver,
+                    ONLY_BETA_UP,
+                    new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
         }
 
         /**
@@ -597,8 +692,14 @@ class VmMirrorTest {
         void treatsMirrorAsTerminatedOnceVmStartsOnItsServer() {
             var onBeta = runRight(E8.next(), BETA, I1);
             var starting =
-                    new Starting(MIRRORED.vm().withoutMirror().withTerminatingReplica(BETA_REPLICA).with(onBeta.epoch()), onBeta);
-            var started = stateAfter(starting, new VmInput.ReplicaStarted(onBeta, "pid 2", List.of()));
+                    new Starting(
+                            MIRRORED.vm()
+                                    .withoutMirror()
+                                    .withTerminatingReplica(BETA_REPLICA)
+                                    .with(onBeta.epoch()),
+                            onBeta);
+            var started =
+                    stateAfter(starting, new VmInput.ReplicaStarted(onBeta, "pid 2", List.of()));
             assertThat(VmStateMachine.vm(started).terminatingReplicas()).isEmpty();
             var startingOnAlpha = new Starting(starting.vm(), runRight(E8.next(), ALPHA, I2));
             assertThat(
@@ -606,16 +707,20 @@ class VmMirrorTest {
                                             stateAfter(
                                                     startingOnAlpha,
                                                     new VmInput.ReplicaStarted(
-                                                            startingOnAlpha.runRight(), "pid 2", List.of())))
+                                                            startingOnAlpha.runRight(),
+                                                            "pid 2",
+                                                            List.of())))
                                     .terminatingReplicas())
                     .containsExactly(BETA_REPLICA);
         }
 
         @Test
         void panickedGuestRestartsWithBothCopiesUpToDate() {
-            var stopping = (Stopping) stateAfter(MIRRORED, new VmInput.GuestPanicked(ALPHA_REPLICA));
+            var stopping =
+                    (Stopping) stateAfter(MIRRORED, new VmInput.GuestPanicked(ALPHA_REPLICA));
             assertThat(stopping.vm().mirror()).contains(BETA_REPLICA);
-            var starting = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+            var starting =
+                    stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(RunRights.current(starting)).contains(runRight(E8.next(), ALPHA, I2));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
@@ -623,7 +728,11 @@ class VmMirrorTest {
         /** Beta is chosen because it has the disks, although gamma has more free memory. */
         @Test
         void repeatedlyFailingVmRestartsOnMirrorServer() {
-            var threeServers = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 2048), upServer(GAMMA, I1, 8192));
+            var threeServers =
+                    context(
+                            upServer(ALPHA, I2, 8192),
+                            upServer(BETA, I1, 2048),
+                            upServer(GAMMA, I1, 8192));
             var vm = mirroredVm().withFailures(4).withUpToDateDisksOn(ALPHA, BETA);
             var backingOff = new VmState.BackingOff(vm, ALPHA_REPLICA, Duration.ofSeconds(4));
             assertThat(stateAfter(backingOff, threeServers, new VmInput.BackOffElapsed(E7)))
@@ -637,18 +746,24 @@ class VmMirrorTest {
         @Test
         void keepsMirrorUntilGuestHasStopped() {
             var decision = assertAccepted(MIRRORED, BOTH_UP, new VmInput.Stop(false));
-            assertThat(decision.actions()).containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, false));
+            assertThat(decision.actions())
+                    .containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, false));
             var stopping = (Stopping) applyEvents(MIRRORED, decision.events());
             assertThat(RunRights.secondary(stopping)).contains(BETA_REPLICA);
             assertThat(VmPendingActions.pendingActions(stopping)).doesNotContain(STOP_MIRROR);
             assertIgnored(stopping, BOTH_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
 
-            var exitDecision = assertAccepted(stopping, BOTH_UP, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+            var exitDecision =
+                    assertAccepted(
+                            stopping,
+                            BOTH_UP,
+                            new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(exitDecision.actions()).contains(STOP_MIRROR);
             var stopped = (Stopped) applyEvents(stopping, exitDecision.events());
             assertThat(stopped.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(VmPendingActions.pendingActions(stopped)).contains(STOP_MIRROR);
-            var cleanedUp = stateAfter(stopped, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            var cleanedUp =
+                    stateAfter(stopped, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
             assertThat(VmPendingActions.pendingActions(cleanedUp)).isEmpty();
             assertThat(stateAfter(cleanedUp, ONLY_BETA_UP, new VmInput.Start()))
                     .isInstanceOfSatisfying(
@@ -658,10 +773,16 @@ class VmMirrorTest {
         @Test
         void deletionWaitsForMirrorToTerminate() {
             var stopping = stateAfter(MIRRORED, new VmInput.Delete(true));
-            var stopped = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+            var stopped =
+                    stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(stopped).isInstanceOf(Stopped.class);
-            assertThat(stateAfter(stopped, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
-                    .isEqualTo(new VmState.Absent(E8, DiskChange.orphanedDisksAfterDeletion(MIRRORED.vm())));
+            assertThat(
+                            stateAfter(
+                                    stopped,
+                                    new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
+                    .isEqualTo(
+                            new VmState.Absent(
+                                    E8, DiskChange.orphanedDisksAfterDeletion(MIRRORED.vm())));
         }
 
         @Test
@@ -669,19 +790,26 @@ class VmMirrorTest {
             assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.Stop(true)).actions())
                     .containsExactly(STOP_MIRROR, new VmAction.StopReplica(ALPHA_REPLICA, true));
             var solo = stateAfter(SYNCING, new VmInput.Stop(false));
-            assertThat(stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+            assertThat(
+                            stateAfter(
+                                    solo,
+                                    new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Stopping.class);
         }
 
         @Test
         void serverLossDuringStopLeavesBothCopiesUpToDate() {
             var stopping = stateAfter(MIRRORED, new VmInput.Stop(false));
-            var failingOver = (FailingOver) stateAfter(stopping, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
+            var failingOver =
+                    (FailingOver) stateAfter(stopping, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
             assertThat(failingOver.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(VmPendingActions.pendingActions(failingOver)).contains(STOP_MIRROR);
-            var withoutMirror = stateAfter(failingOver, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            var withoutMirror =
+                    stateAfter(
+                            failingOver, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
             assertThat(VmStateMachine.vm(withoutMirror).mirror()).isEmpty();
-            assertThat(VmStateMachine.vm(withoutMirror).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vm(withoutMirror).upToDateServers())
+                    .containsExactly(ALPHA, BETA);
         }
     }
 
@@ -692,10 +820,16 @@ class VmMirrorTest {
 
         @Test
         void keepsMirrorUntilServerCanHostSecondary() {
-            var upgraded = (Running) stateAfter(MIRRORED, DIFFERENT_QEMUS, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            var upgraded =
+                    (Running)
+                            stateAfter(
+                                    MIRRORED,
+                                    DIFFERENT_QEMUS,
+                                    new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(upgraded.vm().mirror()).contains(BETA_REPLICA);
             assertThat(upgraded.vm().secondarySearch().refusals()).hasSize(1);
-            assertThat(VmPendingActions.pendingActions(upgraded)).contains(new VmAction.Reserve(BETA, E8, 0));
+            assertThat(VmPendingActions.pendingActions(upgraded))
+                    .contains(new VmAction.Reserve(BETA, E8, 0));
             assertIgnored(upgraded, DIFFERENT_QEMUS, TICK);
             assertThat(VmExplanation.of(upgraded, DIFFERENT_QEMUS.view()))
                     .contains("must match")
@@ -705,8 +839,17 @@ class VmMirrorTest {
 
         @Test
         void keepsMirrorWhenLevelIsLoweredAgain() {
-            var upgraded = stateAfter(MIRRORED, DIFFERENT_QEMUS, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
-            var downgraded = (Running) stateAfter(upgraded, DIFFERENT_QEMUS, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
+            var upgraded =
+                    stateAfter(
+                            MIRRORED,
+                            DIFFERENT_QEMUS,
+                            new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            var downgraded =
+                    (Running)
+                            stateAfter(
+                                    upgraded,
+                                    DIFFERENT_QEMUS,
+                                    new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
             assertThat(downgraded.vm().mirror()).contains(BETA_REPLICA);
             assertThat(downgraded.vm().secondarySearch().refusals()).isEmpty();
         }
@@ -715,7 +858,12 @@ class VmMirrorTest {
     @Nested
     class Maintenance {
         private static final Syncing MIGRATING =
-                new Syncing(mirroredVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
+                new Syncing(
+                        mirroredVm().with(E8),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA,
+                        SyncStage.MIGRATION,
+                        40);
 
         private static VmDecisionContext withoutQemuInfo(VmDecisionContext context) {
             return context(
@@ -739,18 +887,25 @@ class VmMirrorTest {
         @Test
         void dropsMirrorAndMigratesLive() {
             var solo = stateAfter(MIRRORED, EVACUATING_ALPHA, TICK);
-            var unmirrored = stateAfter(solo, EVACUATING_ALPHA, soloDone(ALPHA_REPLICA, BETA_REPLICA));
+            var unmirrored =
+                    stateAfter(solo, EVACUATING_ALPHA, soloDone(ALPHA_REPLICA, BETA_REPLICA));
             var cleanedUp = stateAfter(unmirrored, EVACUATING_ALPHA, replicaStopped(BETA_REPLICA));
             var reserveDecision = assertAccepted(cleanedUp, EVACUATING_ALPHA, TICK);
             var nextEpoch = E8.next();
-            assertThat(reserveDecision.actions()).containsExactly(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
+            assertThat(reserveDecision.actions())
+                    .containsExactly(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
 
             // The memory that the VM has reserved on beta no longer shows as free.
-            var afterReservation = context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 0));
+            var afterReservation =
+                    context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 0));
             var reserving = applyEvents(cleanedUp, reserveDecision.events());
-            assertThat(VmPendingActions.pendingActions(reserving)).contains(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
-            assertThat(evacuationStatuses((Present) reserving, afterReservation, false)).allMatch(VmEvacuationStatus::inProgress);
-            var granted = assertAccepted(reserving, afterReservation, new VmInput.Reserved(BETA, I1, nextEpoch));
+            assertThat(VmPendingActions.pendingActions(reserving))
+                    .contains(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
+            assertThat(evacuationStatuses((Present) reserving, afterReservation, false))
+                    .allMatch(VmEvacuationStatus::inProgress);
+            var granted =
+                    assertAccepted(
+                            reserving, afterReservation, new VmInput.Reserved(BETA, I1, nextEpoch));
             var target = new RunRight(ALPHA_REPLICA.vm(), nextEpoch, BETA, I1);
             var syncing = (Syncing) applyEvents(reserving, granted.events());
             assertThat(syncing.purpose()).isEqualTo(PairPurpose.MIGRATION);
@@ -771,13 +926,18 @@ class VmMirrorTest {
                             new VmAction.GoSolo(target, ALPHA_REPLICA),
                             new VmAction.StopReplica(ALPHA_REPLICA, true));
             var resuming = (GoingSolo) stateAfter(syncing, EVACUATING_ALPHA, confirmed);
-            assertThat(resuming.vm().upToDateServers()).as("servers with up-to-date disks").containsExactly(BETA);
-            var migrated = (Present) stateAfter(resuming, EVACUATING_ALPHA, soloDone(target, ALPHA_REPLICA));
+            assertThat(resuming.vm().upToDateServers())
+                    .as("servers with up-to-date disks")
+                    .containsExactly(BETA);
+            var migrated =
+                    (Present)
+                            stateAfter(resuming, EVACUATING_ALPHA, soloDone(target, ALPHA_REPLICA));
             assertThat(migrated)
                     .isInstanceOfSatisfying(
                             Running.class, s -> assertThat(s.runRight()).isEqualTo(target));
             assertThat(migrated.vm().spec().level()).isEqualTo(ProtectionLevel.RESTART);
-            var sourceTerminated = (Present) stateAfter(migrated, EVACUATING_ALPHA, replicaStopped(ALPHA_REPLICA));
+            var sourceTerminated =
+                    (Present) stateAfter(migrated, EVACUATING_ALPHA, replicaStopped(ALPHA_REPLICA));
             assertThat(evacuationStatuses(sourceTerminated, EVACUATING_ALPHA, false))
                     .extracting(VmEvacuationStatus::reason)
                     .containsExactly("releasing its reserved memory");
@@ -811,9 +971,17 @@ class VmMirrorTest {
         @Test
         void retriesFailedMigration() {
             var refusals = List.of(new PlacementRefusal(BETA, "migration failed", true));
-            var unmirrored = new Running(mirroredVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
-            assertThat(evacuationStatuses(unmirrored, EVACUATING_ALPHA, false)).allMatch(VmEvacuationStatus::inProgress);
-            assertThat(assertAccepted(unmirrored, EVACUATING_ALPHA, new VmInput.BackOffElapsed(E8)).actions())
+            var unmirrored =
+                    new Running(
+                            mirroredVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
+            assertThat(evacuationStatuses(unmirrored, EVACUATING_ALPHA, false))
+                    .allMatch(VmEvacuationStatus::inProgress);
+            assertThat(
+                            assertAccepted(
+                                            unmirrored,
+                                            EVACUATING_ALPHA,
+                                            new VmInput.BackOffElapsed(E8))
+                                    .actions())
                     .containsExactly(new VmAction.Reserve(BETA, E8.next(), MEMORY_MIB));
         }
 
@@ -828,7 +996,9 @@ class VmMirrorTest {
         @Test
         void newMirrorDoesNotResetMigrationFailures() {
             var failedRepeatedly = mirroredVm().with(E8).withSecondarySearch(5, List.of());
-            var syncing = new Syncing(failedRepeatedly, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 100);
+            var syncing =
+                    new Syncing(
+                            failedRepeatedly, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 100);
             var confirmed = new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA);
             var mirrored = (Running) stateAfter(syncing, EVACUATING_ALPHA, confirmed);
             assertThat(mirrored.vm().secondarySearch().failures()).isEqualTo(5);
@@ -836,17 +1006,27 @@ class VmMirrorTest {
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
-                                    List.of(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, E8))));
-            assertThat(stateAfter(mirrored, EVACUATING_ALPHA_WITH_RESTART, TICK)).isInstanceOf(Stopping.class);
+                                    List.of(
+                                            new VmAction.ScheduleStabilized(
+                                                    VmRecovery.STABLE_RUN_TIME, E8))));
+            assertThat(stateAfter(mirrored, EVACUATING_ALPHA_WITH_RESTART, TICK))
+                    .isInstanceOf(Stopping.class);
         }
 
         @Test
         void stopsMigratingAfterFiveFailures() {
             var failed = new Running(mirroredVm().withSecondarySearch(5, List.of()), ALPHA_REPLICA);
-            assertThat(EvacuationPolicy.isReadyToMigrate(failed.vm(), ALPHA_REPLICA, EVACUATING_ALPHA.view())).isFalse();
+            assertThat(
+                            EvacuationPolicy.isReadyToMigrate(
+                                    failed.vm(), ALPHA_REPLICA, EVACUATING_ALPHA.view()))
+                    .isFalse();
             var belowLimit = mirroredVm().withSecondarySearch(4, List.of());
-            assertThat(EvacuationPolicy.isReadyToMigrate(belowLimit, ALPHA_REPLICA, EVACUATING_ALPHA.view())).isTrue();
-            assertThat(stateAfter(failed, EVACUATING_ALPHA_WITH_RESTART, TICK)).isNotInstanceOf(Pairing.class);
+            assertThat(
+                            EvacuationPolicy.isReadyToMigrate(
+                                    belowLimit, ALPHA_REPLICA, EVACUATING_ALPHA.view()))
+                    .isTrue();
+            assertThat(stateAfter(failed, EVACUATING_ALPHA_WITH_RESTART, TICK))
+                    .isNotInstanceOf(Pairing.class);
         }
 
         /**
@@ -863,7 +1043,11 @@ class VmMirrorTest {
             assertIgnored(MIRRORED, withoutQemuInfo(EVACUATING_ALPHA_WITH_RESTART), TICK);
             var stopping = (Stopping) stateAfter(MIRRORED, context, TICK);
             assertThat(stopping.kill()).isFalse();
-            assertThat(stateAfter(stopping, context, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.POWERED_OFF, "")))
+            assertThat(
+                            stateAfter(
+                                    stopping,
+                                    context,
+                                    new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.POWERED_OFF, "")))
                     .isInstanceOfSatisfying(
                             Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
         }
@@ -887,7 +1071,8 @@ class VmMirrorTest {
             }
             assertThat(evacuationStatuses(MIRRORED, restartAllowed, true))
                     .containsExactly(
-                            new VmEvacuationStatus(ALPHA_REPLICA.vm(), true, "restarting on another server"));
+                            new VmEvacuationStatus(
+                                    ALPHA_REPLICA.vm(), true, "restarting on another server"));
             assertThat(evacuationStatuses(UNMIRRORED, restartAllowed, true))
                     .containsExactly(
                             new VmEvacuationStatus(
@@ -898,7 +1083,8 @@ class VmMirrorTest {
                 assertThat(evacuationStatuses(state, withoutQemuInfo(EVACUATING_ALPHA), false))
                         .singleElement()
                         .matches(status -> !status.inProgress())
-                        .matches(status -> status.reason().contains("maintenance alpha --restart-vms"));
+                        .matches(status ->
+                                status.reason().contains("maintenance alpha --restart-vms"));
             }
         }
 
@@ -910,7 +1096,8 @@ class VmMirrorTest {
         @Test
         void listsVmsWithoutMirrorAsUnprotected() {
             var unmirrored = (Running) stateAfter(UNMIRRORED, EVACUATING_BETA, TICK);
-            assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(unmirrored))).containsExactly(ALPHA_REPLICA.vm());
+            assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(unmirrored)))
+                    .containsExactly(ALPHA_REPLICA.vm());
             assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(MIRRORED))).isEmpty();
         }
     }
@@ -923,7 +1110,8 @@ class VmMirrorTest {
                     .contains("alpha without a mirror", "on server beta");
             assertThat(VmExplanation.of(SYNCING, BOTH_UP.view()))
                     .contains("on server alpha", "beta is syncing disks: 0%");
-            assertThat(VmExplanation.protection(SYNCING, BOTH_UP.view())).isEqualTo(Protection.SYNCING);
+            assertThat(VmExplanation.protection(SYNCING, BOTH_UP.view()))
+                    .isEqualTo(Protection.SYNCING);
             assertThat(VmExplanation.of(MIRRORED, BOTH_UP.view()))
                     .isEqualTo(
                             "Running on server alpha, with disks mirrored to server beta. If its server fails, the VM restarts from the mirror.");
@@ -933,10 +1121,18 @@ class VmMirrorTest {
 
         @Test
         void protectionDependsOnCapacityOfMirrorServer() {
-            var threeServers = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 2048), upServer(GAMMA, I3, 8192));
+            var threeServers =
+                    context(
+                            upServer(ALPHA, I2, 8192),
+                            upServer(BETA, I1, 2048),
+                            upServer(GAMMA, I3, 8192));
             assertThat(VmExplanation.protection(MIRRORED, threeServers.view()))
                     .isEqualTo(Protection.PROTECTED);
-            var noCapacity = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 512), upServer(GAMMA, I3, 8192));
+            var noCapacity =
+                    context(
+                            upServer(ALPHA, I2, 8192),
+                            upServer(BETA, I1, 512),
+                            upServer(GAMMA, I3, 8192));
             assertThat(VmExplanation.protection(MIRRORED, noCapacity.view()))
                     .isEqualTo(Protection.DEGRADED);
             assertThat(VmExplanation.of(MIRRORED, noCapacity.view()))
@@ -978,7 +1174,10 @@ class VmMirrorTest {
         void killsReportedReplicaUnlessItIsTheMirror() {
             assertIgnored(MIRRORED, BOTH_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
             assertThat(
-                            assertAccepted(UNMIRRORED, BOTH_UP, new VmInput.ReplicaSeen(runRight(E7, BETA, I1)))
+                            assertAccepted(
+                                            UNMIRRORED,
+                                            BOTH_UP,
+                                            new VmInput.ReplicaSeen(runRight(E7, BETA, I1)))
                                     .actions())
                     .containsExactly(new VmAction.StopReplica(runRight(E7, BETA, I1), true));
         }

@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BOTH_UP;
@@ -10,15 +11,14 @@ import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
+import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.unreachableServer;
 import static dev.belay.decision.Samples.upServer;
-import static dev.belay.decision.Samples.enabledVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -30,6 +30,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.MemoryClaim;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -38,12 +39,11 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.Placement;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -65,18 +65,22 @@ class VmPlacementTest {
 
     private static VmState createVm(Placement placement, ServerView... servers) {
         var spec = VmSpec.of(WEB, MEMORY_MIB).withPlacement(placement).withPriority(0);
-        return stateAfter(VmEventHandler.INITIAL_STATE, context(servers), new VmInput.Create(spec, true));
+        return stateAfter(
+                VmEventHandler.INITIAL_STATE, context(servers), new VmInput.Create(spec, true));
     }
 
     /**
      * The VM cannot fail over, because the same path on another server is a different file.
+     *
      * @param locationRecorded false to simulate an earlier Belay release, which did not record the
-     * disk's server
+     *     disk's server
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void waitsForServerWithLocalDisk(boolean locationRecorded) {
-        var vm = Vm.create(Samples.spec(WEB, DiskKind.LOCAL), DesiredState.RUNNING, Epoch.NONE).with(E7);
+        var vm =
+                Vm.create(Samples.spec(WEB, DiskKind.LOCAL), DesiredState.RUNNING, Epoch.NONE)
+                        .with(E7);
         var started =
                 locationRecorded
                         ? stateAfter(
@@ -84,13 +88,16 @@ class VmPlacementTest {
                                 BOTH_UP,
                                 new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of()))
                         : new VmState.Running(vm, ALPHA_REPLICA);
-        var failingOver = stateAfter(started, ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        var failingOver =
+                stateAfter(started, ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, I2, List.of()));
         var fenced =
                 stateAfter(
                         failingOver,
                         ONLY_BETA_UP,
                         new VmInput.FenceProved(
-                                ALPHA, I2, new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT)));
+                                ALPHA,
+                                I2,
+                                new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT)));
 
         assertThat(fenced).isInstanceOf(Waiting.class);
         assertThat(VmExplanation.of(fenced, ONLY_BETA_UP.view()))
@@ -109,21 +116,29 @@ class VmPlacementTest {
     void choosesPreferredServerEvenIfAnotherHasMoreCapacity() {
         var placement = new Placement(NONE, List.of(BETA), NONE);
 
-        assertPlacingOn(BETA, createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096)));
+        assertPlacingOn(
+                BETA, createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096)));
     }
 
     @Test
     void choosesAvoidedServerOnlyAsLastResort() {
         var placement = new Placement(NONE, NONE, List.of(ALPHA));
 
-        assertPlacingOn(BETA, createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096)));
-        assertPlacingOn(ALPHA, createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, MEMORY_MIB - 1)));
+        assertPlacingOn(
+                BETA, createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096)));
+        assertPlacingOn(
+                ALPHA,
+                createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, MEMORY_MIB - 1)));
     }
 
     @Test
     void choosesByFreeMemoryThenByNameByDefault() {
-        assertPlacingOn(BETA, createVm(Placement.ANYWHERE, upServer(ALPHA, I2, 4096), upServer(BETA, I1, 8192)));
-        assertPlacingOn(ALPHA, createVm(Placement.ANYWHERE, upServer(BETA, I1, 4096), upServer(ALPHA, I2, 4096)));
+        assertPlacingOn(
+                BETA,
+                createVm(Placement.ANYWHERE, upServer(ALPHA, I2, 4096), upServer(BETA, I1, 8192)));
+        assertPlacingOn(
+                ALPHA,
+                createVm(Placement.ANYWHERE, upServer(BETA, I1, 4096), upServer(ALPHA, I2, 4096)));
     }
 
     @Test
@@ -136,7 +151,10 @@ class VmPlacementTest {
 
     @Test
     void skipsUnreachableServersAndExplainsWhy() {
-        var servers = new ServerView[] {unreachableServer(ALPHA, I2, false), unreachableServer(BETA, I1, true)};
+        var servers =
+                new ServerView[] {
+                    unreachableServer(ALPHA, I2, false), unreachableServer(BETA, I1, true)
+                };
         var state = createVm(Placement.ANYWHERE, servers);
 
         assertThat(state).isInstanceOf(Waiting.class);
@@ -148,7 +166,8 @@ class VmPlacementTest {
     /** Without the wait, two full servers would be asked in a busy loop. */
     @Test
     void waitsAfterAllServersHaveRefused() {
-        var placing = new Placing(enabledVm(), BETA, List.of(new PlacementRefusal(ALPHA, "full", true)));
+        var placing =
+                new Placing(enabledVm(), BETA, List.of(new PlacementRefusal(ALPHA, "full", true)));
 
         assertThat(stateAfter(placing, BOTH_UP, new VmInput.ReservationRefused(BETA, E8, "full")))
                 .isInstanceOfSatisfying(
@@ -162,7 +181,9 @@ class VmPlacementTest {
     @ParameterizedTest
     @CsvSource({"0,2", "1,4", "4,32", "5,60", "40,60"})
     void retryDelayGrowsWithFailures(int failures, int seconds) {
-        assertThat(VmPendingActions.pendingActions(new Waiting(enabledVm().withFailures(failures), List.of())))
+        assertThat(
+                        VmPendingActions.pendingActions(
+                                new Waiting(enabledVm().withFailures(failures), List.of())))
                 .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(seconds), E7));
     }
 
@@ -183,11 +204,14 @@ class VmPlacementTest {
                         contextOf(List.of(alpha, beta), List.of(app, db)),
                         tick);
 
-        assertThat(VmStateMachine.decide(state, contextOf(List.of(beta, alpha), List.of(db, app)), tick))
+        assertThat(
+                        VmStateMachine.decide(
+                                state, contextOf(List.of(beta, alpha), List.of(db, app)), tick))
                 .isInstanceOf(Ignored.class);
     }
 
     private static VmDecisionContext contextOf(List<ServerView> servers, List<MemoryClaim> claims) {
-        return new VmDecisionContext(AT, "witness", new ClusterView(servers, Optional.empty(), claims));
+        return new VmDecisionContext(
+                AT, "witness", new ClusterView(servers, Optional.empty(), claims));
     }
 }

@@ -1,8 +1,10 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E6;
 import static dev.belay.decision.Samples.E7;
@@ -12,21 +14,19 @@ import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_SPEC;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.runRight;
-import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.vmInFailover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Failover;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.Failover;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
@@ -51,9 +51,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests when and where a failed VM restarts, and the contents of its failover report. */
 class VmRecoveryTest {
     private static final RunRight NEXT_RUN_RIGHT = runRight(E8, ALPHA, I2);
-    private static final VmAction SCHEDULE_STABILIZED = new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E7);
+    private static final VmAction SCHEDULE_STABILIZED =
+            new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E7);
 
-    private static Accepted<VmEvent, VmAction> decide(VmState state, VmDecisionContext context, VmInput input) {
+    private static Accepted<VmEvent, VmAction> decide(
+            VmState state, VmDecisionContext context, VmInput input) {
         return (Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, context, input);
     }
 
@@ -67,7 +69,8 @@ class VmRecoveryTest {
 
     private static VmState afterPanic(Vm vm) {
         var running = new Running(vm, ALPHA_REPLICA);
-        return applyEvents(running, decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events());
+        return applyEvents(
+                running, decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events());
     }
 
     private static VmInput serverLost() {
@@ -81,7 +84,13 @@ class VmRecoveryTest {
         void countsOnlyCrashes(Cause cause, int failures) {
             var state = new Running(enabledVm(), ALPHA_REPLICA);
 
-            assertThat(VmStateMachine.vm(applyEvents(state, decide(state, replicaTerminated(cause)).events())).failures())
+            assertThat(
+                            VmStateMachine.vm(
+                                            applyEvents(
+                                                    state,
+                                                    decide(state, replicaTerminated(cause))
+                                                            .events()))
+                                    .failures())
                     .isEqualTo(failures);
         }
 
@@ -90,12 +99,20 @@ class VmRecoveryTest {
             var runningAfterFailure = new Running(enabledVm().withFailures(1), ALPHA_REPLICA);
             var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
 
-            assertThat(decide(new Starting(enabledVm().withFailures(1), ALPHA_REPLICA), started).actions())
+            assertThat(
+                            decide(
+                                            new Starting(
+                                                    enabledVm().withFailures(1), ALPHA_REPLICA),
+                                            started)
+                                    .actions())
                     .containsExactly(SCHEDULE_STABILIZED);
-            assertThat(VmPendingActions.pendingActions(runningAfterFailure)).contains(SCHEDULE_STABILIZED);
+            assertThat(VmPendingActions.pendingActions(runningAfterFailure))
+                    .contains(SCHEDULE_STABILIZED);
             assertThat(decide(runningAfterFailure, new VmInput.Stabilized(E7)).events())
                     .containsExactly(new VmEvent.VmStabilized(AT, E7));
-            assertThat(VmStateMachine.decide(runningAfterFailure, BOTH_UP, new VmInput.Stabilized(E6)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    runningAfterFailure, BOTH_UP, new VmInput.Stabilized(E6)))
                     .as("timer of an earlier epoch")
                     .isInstanceOf(Ignored.class);
         }
@@ -105,8 +122,10 @@ class VmRecoveryTest {
             var running = new Running(enabledVm(), ALPHA_REPLICA);
             var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
 
-            assertThat(decide(new Starting(enabledVm(), ALPHA_REPLICA), started).actions()).isEmpty();
-            assertThat(VmPendingActions.pendingActions(running)).doesNotContain(SCHEDULE_STABILIZED);
+            assertThat(decide(new Starting(enabledVm(), ALPHA_REPLICA), started).actions())
+                    .isEmpty();
+            assertThat(VmPendingActions.pendingActions(running))
+                    .doesNotContain(SCHEDULE_STABILIZED);
             assertThat(VmStateMachine.decide(running, BOTH_UP, new VmInput.Stabilized(E7)))
                     .isInstanceOf(Ignored.class);
         }
@@ -115,10 +134,15 @@ class VmRecoveryTest {
         @CsvSource({"1,1", "2,2", "3,4", "4,8", "5,16", "6,30", "40,30"})
         void backoffGrowsWithEachFailure(int previousFailures, int seconds) {
             var backoff = Duration.ofSeconds(seconds);
-            var decision = decide(new Running(enabledVm().withFailures(previousFailures), ALPHA_REPLICA), replicaTerminated(Cause.DIED));
+            var decision =
+                    decide(
+                            new Running(enabledVm().withFailures(previousFailures), ALPHA_REPLICA),
+                            replicaTerminated(Cause.DIED));
 
-            assertThat(decision.events()).contains(new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, backoff));
-            assertThat(decision.actions()).containsExactly(new VmAction.ScheduleBackOffEnd(backoff, E7));
+            assertThat(decision.events())
+                    .contains(new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, backoff));
+            assertThat(decision.actions())
+                    .containsExactly(new VmAction.ScheduleBackOffEnd(backoff, E7));
         }
     }
 
@@ -128,7 +152,12 @@ class VmRecoveryTest {
         void thirdStartFailureStillTriesAnotherServerWithoutBackoff() {
             var startFailed = new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no QEMU", true, false);
 
-            assertThat(decide(new Starting(enabledVm().withFailures(2), ALPHA_REPLICA), startFailed).actions())
+            assertThat(
+                            decide(
+                                            new Starting(
+                                                    enabledVm().withFailures(2), ALPHA_REPLICA),
+                                            startFailed)
+                                    .actions())
                     .containsExactly(
                             new VmAction.Release(ALPHA, E7),
                             new VmAction.Reserve(BETA, E8, MEMORY_MIB));
@@ -136,23 +165,32 @@ class VmRecoveryTest {
 
         @Test
         void restartsInPlaceUpToThirdFailure() {
-            var state = new BackingOff(enabledVm().withFailures(3), ALPHA_REPLICA, Duration.ofSeconds(2));
+            var state =
+                    new BackingOff(
+                            enabledVm().withFailures(3), ALPHA_REPLICA, Duration.ofSeconds(2));
 
             assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
-                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
+                    .containsExactly(
+                            new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
         }
 
         @Test
         void restartsInPlaceWhenNoOtherServerHasUpToDateDisks() {
-            var state = new BackingOff(lockstepVm().withFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
+            var state =
+                    new BackingOff(
+                            lockstepVm().withFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
 
             assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
-                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
+                    .containsExactly(
+                            new VmAction.StartReplica(
+                                    NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
         }
 
         @Test
         void backoffEndsEarlyOnlyWhenOwnServerIsLost() {
-            var state = new BackingOff(enabledVm().withFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
+            var state =
+                    new BackingOff(
+                            enabledVm().withFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
 
             assertThat(decide(state, ONLY_BETA_UP, serverLost()).actions())
                     .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
@@ -160,17 +198,23 @@ class VmRecoveryTest {
                     List.of(
                             new VmInput.ServerLost(BETA, I1, List.of()),
                             new VmInput.ServerLost(ALPHA, I1, List.of()))) {
-                assertThat(VmStateMachine.decide(state, BOTH_UP, unrelatedLoss)).isInstanceOf(Ignored.class);
+                assertThat(VmStateMachine.decide(state, BOTH_UP, unrelatedLoss))
+                        .isInstanceOf(Ignored.class);
             }
         }
 
         @Test
         void restartsElsewhereAfterDiskFailure() {
             var running = new Running(enabledVm(), ALPHA_REPLICA);
-            var stopDecision = decide(running, new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO"));
-            assertThat(stopDecision.actions()).containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, true));
+            var stopDecision =
+                    decide(running, new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO"));
+            assertThat(stopDecision.actions())
+                    .containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, true));
 
-            assertThat(decide(applyEvents(running, stopDecision.events()), replicaTerminated(Cause.STOPPED)))
+            assertThat(
+                            decide(
+                                    applyEvents(running, stopDecision.events()),
+                                    replicaTerminated(Cause.STOPPED)))
                     .satisfies(decision ->
                             assertThat(decision.events())
                                     .contains(
@@ -193,7 +237,8 @@ class VmRecoveryTest {
         void restartsImmediatelyAfterFirstPanicAndBacksOffAfterSecond() {
             var firstPanic = afterPanic(enabledVm());
             assertThat(decide(firstPanic, replicaTerminated(Cause.STOPPED)).actions())
-                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
+                    .containsExactly(
+                            new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
 
             var secondPanic = afterPanic(enabledVm().withFailures(1));
             assertThat(decide(secondPanic, replicaTerminated(Cause.STOPPED)).actions())
@@ -239,7 +284,8 @@ class VmRecoveryTest {
 
         @Test
         void failoverEndsOnRestartAndNextFailoverGetsNextNumber() {
-            var afterCrash = applyEvents(running, decide(running, replicaTerminated(Cause.DIED)).events());
+            var afterCrash =
+                    applyEvents(running, decide(running, replicaTerminated(Cause.DIED)).events());
             var started = new VmInput.ReplicaStarted(NEXT_RUN_RIGHT, "pid 1", List.of());
             var restarted = applyEvents(afterCrash, decide(afterCrash, started).events());
 
@@ -282,9 +328,16 @@ class VmRecoveryTest {
          */
         @Test
         void crashStartsNoFailoverWhenStopWasRequested() {
-            var vm = lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA).withDesiredState(DesiredState.STOPPED, false);
+            var vm =
+                    lockstepVm()
+                            .with(E8)
+                            .withTerminatingReplica(BETA_REPLICA)
+                            .withDesiredState(DesiredState.STOPPED, false);
 
-            assertThat(decide(new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA), replicaTerminated(Cause.DIED)))
+            assertThat(
+                            decide(
+                                    new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA),
+                                    replicaTerminated(Cause.DIED)))
                     .isEqualTo(
                             accepted(
                                     List.of(

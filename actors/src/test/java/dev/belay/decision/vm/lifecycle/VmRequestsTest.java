@@ -1,26 +1,26 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.DesiredState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -35,7 +35,8 @@ class VmRequestsTest {
     private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
 
     private static List<VmAction> actions(VmState state, VmInput input) {
-        return ((Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, BOTH_UP, input)).actions();
+        return ((Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, BOTH_UP, input))
+                .actions();
     }
 
     private static void assertIgnored(VmState state, VmInput input) {
@@ -48,7 +49,8 @@ class VmRequestsTest {
 
         assertThat(actions(stopping, FORCED_STOP)).containsExactly(KILL_PRIMARY);
         assertIgnored(stopping, GRACEFUL_STOP);
-        assertIgnored(new Stopping(vm(DesiredState.STOPPED), ALPHA_REPLICA, true, false), FORCED_STOP);
+        assertIgnored(
+                new Stopping(vm(DesiredState.STOPPED), ALPHA_REPLICA, true, false), FORCED_STOP);
     }
 
     @Test
@@ -61,7 +63,8 @@ class VmRequestsTest {
 
     @Test
     void gracefulStopAbortsSyncFirst() {
-        var syncing = new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+        var syncing =
+                new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
 
         assertThat(actions(syncing, GRACEFUL_STOP))
                 .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
@@ -72,7 +75,10 @@ class VmRequestsTest {
     void forcedStopDoesNotWaitForLockstepPairToSplit() {
         var goingSolo = new GoingSolo(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
         var stopPending =
-                new GoingSolo(lockstepVm().with(E8).withDesiredState(DesiredState.STOPPED, false), ALPHA_REPLICA, BETA_REPLICA);
+                new GoingSolo(
+                        lockstepVm().with(E8).withDesiredState(DesiredState.STOPPED, false),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA);
 
         assertThat(actions(goingSolo, GRACEFUL_STOP)).isEmpty();
         assertThat(actions(goingSolo, FORCED_STOP)).containsExactly(KILL_PRIMARY);
@@ -82,7 +88,11 @@ class VmRequestsTest {
     /** A graceful stop stays pending if neither server is reachable when it is requested. */
     @Test
     void forcedStopOverridesPendingStopOfLockstepVm() {
-        var vm = lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA).withDesiredState(DesiredState.STOPPED, false);
+        var vm =
+                lockstepVm()
+                        .with(E8)
+                        .withUpToDateDisksOn(ALPHA, BETA)
+                        .withDesiredState(DesiredState.STOPPED, false);
 
         assertThat(actions(new Lockstep(vm, ALPHA_REPLICA, BETA_REPLICA), FORCED_STOP))
                 .containsExactly(KILL_SECONDARY, KILL_PRIMARY);

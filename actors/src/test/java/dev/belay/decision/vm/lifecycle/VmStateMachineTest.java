@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BOTH_UP;
@@ -14,13 +15,12 @@ import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NO_SERVERS;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.enabledVm;
 import static dev.belay.decision.Samples.runRight;
 import static dev.belay.decision.Samples.vm;
-import static dev.belay.decision.Samples.enabledVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -88,14 +88,20 @@ class VmStateMachineTest {
         @Test
         void killsLeftoverReplicaOfDeletedVm() {
             assertThat(decide(new Absent(E7), new VmInput.ReplicaSeen(ALPHA_REPLICA)))
-                    .isEqualTo(accepted(List.of(), List.of(new VmAction.StopReplica(ALPHA_REPLICA, true))));
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new VmAction.StopReplica(ALPHA_REPLICA, true))));
         }
 
         @Test
         void doesNotReuseEpochsOfDeletedVm() {
             var created = decide(new Absent(E7), new VmInput.Create(SPEC, false));
 
-            assertThat(applyEvents(new Absent(E7), ((Accepted<VmEvent, VmAction>) created).events()))
+            assertThat(
+                            applyEvents(
+                                    new Absent(E7),
+                                    ((Accepted<VmEvent, VmAction>) created).events()))
                     .isEqualTo(new Stopped(Vm.create(SPEC, DesiredState.STOPPED, E7)));
         }
     }
@@ -112,7 +118,9 @@ class VmStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(new VmEvent.RunRightGranted(AT, runRight)),
-                                    List.of(new VmAction.StartReplica(runRight, SPEC, DiskHistory.NONE))));
+                                    List.of(
+                                            new VmAction.StartReplica(
+                                                    runRight, SPEC, DiskHistory.NONE))));
         }
 
         @Test
@@ -173,15 +181,19 @@ class VmStateMachineTest {
             assertThat(
                             decide(
                                     starting,
-                                    new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no image", true, false)))
+                                    new VmInput.ReplicaStartFailed(
+                                            ALPHA_REPLICA, "no image", true, false)))
                     .isEqualTo(
                             accepted(
                                     List.of(
-                                            new VmEvent.ReplicaEnded(AT, ALPHA_REPLICA, "no image", true),
+                                            new VmEvent.ReplicaEnded(
+                                                    AT, ALPHA_REPLICA, "no image", true),
                                             new VmEvent.PlacementTried(
                                                     AT,
                                                     BETA,
-                                                    List.of(new PlacementRefusal(ALPHA, "no image", true)))),
+                                                    List.of(
+                                                            new PlacementRefusal(
+                                                                    ALPHA, "no image", true)))),
                                     List.of(
                                             new VmAction.Release(ALPHA, E7),
                                             new VmAction.Reserve(BETA, E8, MEMORY_MIB))));
@@ -190,7 +202,11 @@ class VmStateMachineTest {
         @Test
         void backsOffAfterRepeatedFailuresEvenIfAnotherServerIsEligible() {
             var failedRepeatedly = new Starting(enabledVm().withFailures(3), ALPHA_REPLICA);
-            assertThat(decide(failedRepeatedly, new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no QEMU", true, false)))
+            assertThat(
+                            decide(
+                                    failedRepeatedly,
+                                    new VmInput.ReplicaStartFailed(
+                                            ALPHA_REPLICA, "no QEMU", true, false)))
                     .isInstanceOfSatisfying(
                             Accepted.class,
                             accepted ->
@@ -204,13 +220,16 @@ class VmStateMachineTest {
     class WhenRunning {
         @Test
         void restartsDeadReplicaOnSameServerWithNextEpoch() {
-            var decision = (Accepted<VmEvent, VmAction>) decide(RUNNING, replicaDied(ALPHA_REPLICA));
+            var decision =
+                    (Accepted<VmEvent, VmAction>) decide(RUNNING, replicaDied(ALPHA_REPLICA));
             var nextRunRight = runRight(E8, ALPHA, I2);
 
             assertThat(decision.events()).contains(new VmEvent.RunRightGranted(AT, nextRunRight));
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.StartReplica(nextRunRight, SPEC, DiskHistory.NONE));
-            assertThat(RunRights.current(applyEvents(RUNNING, decision.events()))).contains(nextRunRight);
+                    .containsExactly(
+                            new VmAction.StartReplica(nextRunRight, SPEC, DiskHistory.NONE));
+            assertThat(RunRights.current(applyEvents(RUNNING, decision.events())))
+                    .contains(nextRunRight);
         }
 
         @Test
@@ -221,9 +240,12 @@ class VmStateMachineTest {
         @Test
         void doesNotRestartOnFencedServer() {
             var decision =
-                    (Accepted<VmEvent, VmAction>) VmStateMachine.decide(RUNNING, ONLY_BETA_UP, replicaDied(ALPHA_REPLICA));
+                    (Accepted<VmEvent, VmAction>)
+                            VmStateMachine.decide(
+                                    RUNNING, ONLY_BETA_UP, replicaDied(ALPHA_REPLICA));
 
-            assertThat(decision.actions()).containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+            assertThat(decision.actions())
+                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
         }
 
         @Test
@@ -232,7 +254,8 @@ class VmStateMachineTest {
                     (Accepted<VmEvent, VmAction>)
                             decide(RUNNING, new VmInput.ServerLost(ALPHA, I2, List.of()));
 
-            assertThat(decision.actions()).containsExactly(new VmAction.CheckIncarnation(ALPHA, I2));
+            assertThat(decision.actions())
+                    .containsExactly(new VmAction.CheckIncarnation(ALPHA, I2));
             assertThat(applyEvents(RUNNING, decision.events())).isInstanceOf(FailingOver.class);
         }
 
@@ -245,16 +268,21 @@ class VmStateMachineTest {
         @Test
         void killsPanickedGuestBeforeRestart() {
             var decision =
-                    (Accepted<VmEvent, VmAction>) decide(RUNNING, new VmInput.GuestPanicked(ALPHA_REPLICA));
+                    (Accepted<VmEvent, VmAction>)
+                            decide(RUNNING, new VmInput.GuestPanicked(ALPHA_REPLICA));
 
-            assertThat(decision.actions()).containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, true));
+            assertThat(decision.actions())
+                    .containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, true));
             assertThat(applyEvents(RUNNING, decision.events())).isInstanceOf(Stopping.class);
         }
 
         @Test
         void killsOnlyStaleReplicaWhenItIsDiscovered() {
             assertThat(decide(RUNNING, new VmInput.ReplicaSeen(STALE_RUN_RIGHT)))
-                    .isEqualTo(accepted(List.of(), List.of(new VmAction.StopReplica(STALE_RUN_RIGHT, true))));
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new VmAction.StopReplica(STALE_RUN_RIGHT, true))));
         }
 
         @Test
@@ -291,10 +319,13 @@ class VmStateMachineTest {
 
             var fenceProved = new VmInput.FenceProved(ALPHA, I2, PROOF);
             var decision =
-                    (Accepted<VmEvent, VmAction>) VmStateMachine.decide(failingOver, ONLY_BETA_UP, fenceProved);
+                    (Accepted<VmEvent, VmAction>)
+                            VmStateMachine.decide(failingOver, ONLY_BETA_UP, fenceProved);
 
-            assertThat(decision.events()).contains(new VmEvent.LossProved(AT, ALPHA_REPLICA, PROOF));
-            assertThat(decision.actions()).containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+            assertThat(decision.events())
+                    .contains(new VmEvent.LossProved(AT, ALPHA_REPLICA, PROOF));
+            assertThat(decision.actions())
+                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
         }
 
         @Test
@@ -306,7 +337,8 @@ class VmStateMachineTest {
 
         @Test
         void staysStoppedAfterFencingWhenStopWasRequested() {
-            var stopDecision = (Accepted<VmEvent, VmAction>) decide(failingOver, new VmInput.Stop(true));
+            var stopDecision =
+                    (Accepted<VmEvent, VmAction>) decide(failingOver, new VmInput.Stop(true));
             var state = applyEvents(failingOver, stopDecision.events());
             var proofDecision =
                     (Accepted<VmEvent, VmAction>)
@@ -325,16 +357,19 @@ class VmStateMachineTest {
         @Test
         void restartsWhenBackoffElapses() {
             var decision =
-                    (Accepted<VmEvent, VmAction>) decide(backingOff, new VmInput.BackOffElapsed(E7));
+                    (Accepted<VmEvent, VmAction>)
+                            decide(backingOff, new VmInput.BackOffElapsed(E7));
 
             assertThat(decision.actions())
                     .containsExactly(
-                            new VmAction.StartReplica(runRight(E8, ALPHA, I2), SPEC, DiskHistory.NONE));
+                            new VmAction.StartReplica(
+                                    runRight(E8, ALPHA, I2), SPEC, DiskHistory.NONE));
         }
 
         @Test
         void ignoresBackoffTimerOfEarlierEpoch() {
-            assertThat(decide(backingOff, new VmInput.BackOffElapsed(E6))).isInstanceOf(Ignored.class);
+            assertThat(decide(backingOff, new VmInput.BackOffElapsed(E6)))
+                    .isInstanceOf(Ignored.class);
         }
 
         @Test
@@ -346,13 +381,18 @@ class VmStateMachineTest {
                             accepted(
                                     List.of(new VmEvent.PlacementTried(AT, BETA, List.of())),
                                     List.of(new VmAction.Reserve(BETA, E8, MEMORY_MIB))));
-            assertThat(VmPendingActions.pendingActions(backingOff)).contains(new VmAction.CheckIncarnation(ALPHA, I2));
+            assertThat(VmPendingActions.pendingActions(backingOff))
+                    .contains(new VmAction.CheckIncarnation(ALPHA, I2));
         }
 
         @Test
         void triesAnotherServerAfterTooManyFailures() {
-            var failedRepeatedly = new BackingOff(enabledVm().withFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
-            var decision = (Accepted<VmEvent, VmAction>) decide(failedRepeatedly, new VmInput.BackOffElapsed(E7));
+            var failedRepeatedly =
+                    new BackingOff(
+                            enabledVm().withFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
+            var decision =
+                    (Accepted<VmEvent, VmAction>)
+                            decide(failedRepeatedly, new VmInput.BackOffElapsed(E7));
 
             assertThat(decision.actions())
                     .containsExactly(
@@ -365,7 +405,10 @@ class VmStateMachineTest {
     class WhenStoppedOrStopping {
         @Test
         void stoppedVmReleasesLeftoverReservation() {
-            assertThat(decide(new Stopped(vm(DesiredState.STOPPED)), new VmInput.Reserved(BETA, I1, E7)))
+            assertThat(
+                            decide(
+                                    new Stopped(vm(DesiredState.STOPPED)),
+                                    new VmInput.Reserved(BETA, I1, E7)))
                     .isEqualTo(accepted(List.of(), List.of(new VmAction.Release(BETA, E7))));
         }
 
@@ -406,6 +449,7 @@ class VmStateMachineTest {
                 .containsExactly(
                         new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(2), E7),
                         new VmAction.SchedulePriorityTimeout(VmPriority.YIELD_TIMEOUT, E7));
-        assertThat(VmStateMachine.decide(waiting, BOTH_UP, new VmInput.Tick())).isInstanceOf(Accepted.class);
+        assertThat(VmStateMachine.decide(waiting, BOTH_UP, new VmInput.Tick()))
+                .isInstanceOf(Accepted.class);
     }
 }

@@ -3,10 +3,10 @@ package dev.belay.decision.vm.placement;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.QemuInfo;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
 import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -18,7 +18,8 @@ class CommonCpuFlagsTest {
                     .withHardware(Hardware.LEGACY.withCpu(Optional.of("x86-64-v2")));
     private static final Optional<QemuInfo> NEW_INTEL =
             server("GenuineIntel", "pcid ssbd md-clear ibpb rdrand");
-    private static final Optional<QemuInfo> OLD_INTEL = server("GenuineIntel", "pcid ssbd ibpb rdrand");
+    private static final Optional<QemuInfo> OLD_INTEL =
+            server("GenuineIntel", "pcid ssbd ibpb rdrand");
     private static final Optional<QemuInfo> AMD = server("AuthenticAMD", "ssbd ibpb");
 
     private static Optional<QemuInfo> server(String vendor, String flags) {
@@ -42,7 +43,9 @@ class CommonCpuFlagsTest {
         assertThat(new CommonCpuFlags(windowsVm, servers).automaticFlags())
                 .containsExactly("hv-ipi", "hv-stimer");
         assertThat(new CommonCpuFlags(windowsVm, servers).warning()).isPresent();
-        assertThat(new CommonCpuFlags(windowsVm.atLevel(ProtectionLevel.SYSTEM), servers).automaticFlags())
+        assertThat(
+                        new CommonCpuFlags(windowsVm.atLevel(ProtectionLevel.SYSTEM), servers)
+                                .automaticFlags())
                 .containsExactly("hv-ipi");
     }
 
@@ -50,6 +53,7 @@ class CommonCpuFlagsTest {
     void restoreDropsFlagsThatNoServerSupports() {
         var backupSpec = VM.withHardware(VM.hardware().withFlags(List.of("md-clear", "ssbd")));
 
-        assertThat(new CommonCpuFlags(backupSpec, List.of(AMD)).restorableFlags()).containsExactly("ssbd");
+        assertThat(new CommonCpuFlags(backupSpec, List.of(AMD)).restorableFlags())
+                .containsExactly("ssbd");
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.decision.vm.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.model.VmName;
 import dev.belay.model.spec.BootOrder;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskBus;
@@ -9,7 +10,6 @@ import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Slots;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +29,8 @@ class DeviceIdentityTest {
      * disk.
      */
     private static VmSpec specWith(String... names) {
-        return NO_DEVICES.withNics(
+        return NO_DEVICES
+                .withNics(
                         Stream.of(names)
                                 .filter(name -> name.startsWith("br"))
                                 .map(name -> new NicSpec(name, "", Optional.empty()))
@@ -68,7 +69,8 @@ class DeviceIdentityTest {
     }
 
     private static String warnings(VmSpec current, VmSpec requested) {
-        return String.join(" ", DeviceIdentity.warnings(requested, applyChange(current, requested), current));
+        return String.join(
+                " ", DeviceIdentity.warnings(requested, applyChange(current, requested), current));
     }
 
     @Test
@@ -107,7 +109,10 @@ class DeviceIdentityTest {
         var secondNic = vm.nics().getLast();
         var afterRemoval = applyChange(vm, vm.withNics(List.of(secondNic)));
 
-        var afterAddition = applyChange(afterRemoval, afterRemoval.withNics(List.of(secondNic, secondNic.withMac(""))));
+        var afterAddition =
+                applyChange(
+                        afterRemoval,
+                        afterRemoval.withNics(List.of(secondNic, secondNic.withMac(""))));
 
         assertThat(afterAddition.nics()).map(NicSpec::mac).containsExactly("mac1", "mac0");
         assertThat(slots(afterAddition)).isEqualTo(slots(vm));
@@ -126,9 +131,12 @@ class DeviceIdentityTest {
     @Test
     void revertRestoresBootDiskWithoutMovingOtherDevices() {
         var backupSpec = specWith("sata0", "sata1", "cd0");
-        var current = applyChange(backupSpec, specWith("sata1", "cd0").withBootOrder(List.of("sata1")));
+        var current =
+                applyChange(backupSpec, specWith("sata1", "cd0").withBootOrder(List.of("sata1")));
 
-        var reverted = DeviceIdentity.resolveForRevert(current.withDisks(backupSpec.disks()), current, backupSpec);
+        var reverted =
+                DeviceIdentity.resolveForRevert(
+                        current.withDisks(backupSpec.disks()), current, backupSpec);
 
         assertThat(slots(reverted)).isEqualTo(slots(backupSpec));
         assertThat(BootOrder.diskName(reverted)).contains("sata0");

@@ -1,35 +1,35 @@
 package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.serverInMaintenance;
-import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.memoryClaim;
+import static dev.belay.decision.Samples.serverInMaintenance;
+import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Failover;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.Failover;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
@@ -37,15 +37,16 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.explanation.VmEvacuationStatus;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
@@ -54,13 +55,12 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmEvacuationStatus;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -76,23 +76,29 @@ import org.junit.jupiter.api.Test;
  */
 class EvacuationPolicyTest {
     private static final Lockstep LOCKSTEP =
-            new Lockstep(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
+            new Lockstep(
+                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA);
     private static final VmInput TICK = new VmInput.Tick();
 
     /** Reports that both replicas have completed the checkpoint that precedes a switchover. */
-    private static final VmInput CHECKPOINT_COMPLETED = new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false);
+    private static final VmInput CHECKPOINT_COMPLETED =
+            new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false);
 
     private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, I2, false);
     private static final ServerView BETA_IN_MAINTENANCE = serverInMaintenance(BETA, I1, false);
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
-        return VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted
+        return VmStateMachine.decide(state, context, input)
+                        instanceof Accepted<VmEvent, VmAction> accepted
                 ? applyEvents(state, accepted.events())
                 : state;
     }
 
     private static List<VmAction> actions(VmState state, VmDecisionContext context, VmInput input) {
-        return VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted
+        return VmStateMachine.decide(state, context, input)
+                        instanceof Accepted<VmEvent, VmAction> accepted
                 ? accepted.actions()
                 : List.of();
     }
@@ -103,17 +109,20 @@ class EvacuationPolicyTest {
         return statuses.getFirst();
     }
 
-    private static List<VmEvacuationStatus> evacuationStatuses(Present state, VmDecisionContext context) {
+    private static List<VmEvacuationStatus> evacuationStatuses(
+            Present state, VmDecisionContext context) {
         var server =
                 new ServerState.Live(
-                        new ServerState.Server(ALPHA, I2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
+                        new ServerState.Server(
+                                ALPHA, I2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
                         Map.of(),
                         FailureHistory.NONE,
                         Optional.empty(),
                         context.view().server(ALPHA).orElseThrow().maintenance(),
                         Optional.of(Samples.QEMU),
                         List.of());
-        return VmEvacuationStatus.of(server, server.maintenance().orElseThrow(), List.of(state), context.view());
+        return VmEvacuationStatus.of(
+                server, server.maintenance().orElseThrow(), List.of(state), context.view());
     }
 
     @Nested
@@ -140,7 +149,8 @@ class EvacuationPolicyTest {
 
         @Test
         void cancelsSwitchoverWhenServerIsReactivated() {
-            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, CHECKPOINT_COMPLETED)).isInstanceOf(Ignored.class);
+            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, CHECKPOINT_COMPLETED))
+                    .isInstanceOf(Ignored.class);
         }
 
         @Test
@@ -151,26 +161,40 @@ class EvacuationPolicyTest {
                     .isInstanceOfSatisfying(
                             GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
 
-            var unpaired = stateAfter(solo, context, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var unpaired =
+                    stateAfter(
+                            solo,
+                            context,
+                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(unpaired).isInstanceOf(Running.class);
             assertThat(VmExplanation.of(unpaired, context.view()))
                     .contains("beta: it is in maintenance", "belay server activate beta");
-            assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of((Present) unpaired))).containsExactly(WEB);
+            assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of((Present) unpaired)))
+                    .containsExactly(WEB);
             assertThat(stateAfter(afterSecondaryTerminates(unpaired, context), BOTH_UP, TICK))
                     .as("after beta is reactivated")
                     .isInstanceOf(Pairing.class);
         }
 
         private VmState afterSecondaryTerminates(VmState state, VmDecisionContext context) {
-            return stateAfter(state, context, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            return stateAfter(
+                    state, context, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
         }
 
         @Test
         void placesNextSecondaryOnThirdServer() {
-            var context = context(ALPHA_IN_MAINTENANCE, upServer(BETA, I1, 4096), upServer(GAMMA, I1, 4096));
+            var context =
+                    context(
+                            ALPHA_IN_MAINTENANCE,
+                            upServer(BETA, I1, 4096),
+                            upServer(GAMMA, I1, 4096));
             var solo = stateAfter(LOCKSTEP, context, CHECKPOINT_COMPLETED);
 
-            assertThat(stateAfter(solo, context, new VmInput.SoloDone(BETA_REPLICA, ALPHA_REPLICA, List.of())))
+            assertThat(
+                            stateAfter(
+                                    solo,
+                                    context,
+                                    new VmInput.SoloDone(BETA_REPLICA, ALPHA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             Pairing.class,
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
@@ -188,14 +212,19 @@ class EvacuationPolicyTest {
 
         @Test
         void pairsWithThirdServerWhenBothServersAreEvacuated() {
-            var context = context(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, I1, 4096));
+            var context =
+                    context(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, I1, 4096));
             assertThat(evacuationStatus(LOCKSTEP, context).inProgress()).isTrue();
 
             var solo = stateAfter(LOCKSTEP, context, TICK);
             assertThat(solo)
                     .isInstanceOfSatisfying(
                             GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
-            assertThat(stateAfter(solo, context, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+            assertThat(
+                            stateAfter(
+                                    solo,
+                                    context,
+                                    new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             Pairing.class,
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
@@ -204,7 +233,8 @@ class EvacuationPolicyTest {
         /** Keeping the VM redundant takes precedence over evacuating it. */
         @Test
         void keepsBothReplicasWhenMemoryOfThirdServerIsClaimed() {
-            var servers = List.of(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, I1, 4096));
+            var servers =
+                    List.of(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, I1, 4096));
             var context =
                     new VmDecisionContext(
                             AT,
@@ -255,8 +285,11 @@ class EvacuationPolicyTest {
         @Test
         void reportsBlockedWhenNoServerHasCapacity() {
             var context = context(ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB));
-            assertThat(stateAfter(UNPAIRED, context, TICK)).as("the VM still reserves beta for a disk mirror").isInstanceOf(Pairing.class);
-            var mirrored = lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
+            assertThat(stateAfter(UNPAIRED, context, TICK))
+                    .as("the VM still reserves beta for a disk mirror")
+                    .isInstanceOf(Pairing.class);
+            var mirrored =
+                    lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
             var blocked = stateAfter(new Running(mirrored, ALPHA_REPLICA), context, TICK);
 
             assertThat(blocked).isInstanceOf(Running.class);
@@ -268,8 +301,17 @@ class EvacuationPolicyTest {
 
         @Test
         void reportsBlockedWhileOnlyDiskMirrorIsSyncing() {
-            var syncing = new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40);
-            assertThat(evacuationStatus(syncing, context(ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB))))
+            var syncing =
+                    new Syncing(
+                            lockstepVm().with(E8),
+                            ALPHA_REPLICA,
+                            BETA_REPLICA,
+                            SyncStage.MIRROR,
+                            40);
+            assertThat(
+                            evacuationStatus(
+                                    syncing,
+                                    context(ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB))))
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("requires a secondary"));
         }
@@ -281,17 +323,33 @@ class EvacuationPolicyTest {
         @Test
         void reportsBlockedWhenNewSecondaryIsLost() {
             var context = context(ALPHA_IN_MAINTENANCE, Samples.downServer(BETA, I1));
-            var refusals = List.of(new PlacementRefusal(BETA, "fenced and has not rejoined", false));
-            var peerLost = new Running(lockstepVm().withTerminatingReplica(BETA_REPLICA).withSecondarySearch(1, refusals), ALPHA_REPLICA);
+            var refusals =
+                    List.of(new PlacementRefusal(BETA, "fenced and has not rejoined", false));
+            var peerLost =
+                    new Running(
+                            lockstepVm()
+                                    .withTerminatingReplica(BETA_REPLICA)
+                                    .withSecondarySearch(1, refusals),
+                            ALPHA_REPLICA);
             assertThat(evacuationStatus(peerLost, context))
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("No other server can"));
 
             var diskFull = List.of(new PlacementRefusal(BETA, "its disk is full", true));
-            assertThat(evacuationStatus(new Running(lockstepVm().withSecondarySearch(1, diskFull), ALPHA_REPLICA), EVACUATING_ALPHA))
+            assertThat(
+                            evacuationStatus(
+                                    new Running(
+                                            lockstepVm().withSecondarySearch(1, diskFull),
+                                            ALPHA_REPLICA),
+                                    EVACUATING_ALPHA))
                     .as("beta is retried after a backoff")
                     .matches(VmEvacuationStatus::inProgress);
-            var terminating = new Running(lockstepVm().withTerminatingReplica(BETA_REPLICA).withSecondarySearch(1, refusals), ALPHA_REPLICA);
+            var terminating =
+                    new Running(
+                            lockstepVm()
+                                    .withTerminatingReplica(BETA_REPLICA)
+                                    .withSecondarySearch(1, refusals),
+                            ALPHA_REPLICA);
             assertThat(evacuationStatus(terminating, EVACUATING_ALPHA))
                     .as("the previous replica on beta is terminating")
                     .matches(VmEvacuationStatus::inProgress);
@@ -299,7 +357,13 @@ class EvacuationPolicyTest {
 
         @Test
         void abortsSyncToEvacuatedServer() {
-            var syncing = new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 40);
+            var syncing =
+                    new Syncing(
+                            lockstepVm().with(E8),
+                            ALPHA_REPLICA,
+                            BETA_REPLICA,
+                            SyncStage.DISKS,
+                            40);
             var context = context(upServer(ALPHA, I2, 4096), BETA_IN_MAINTENANCE);
 
             assertThat(stateAfter(syncing, context, TICK)).isInstanceOf(GoingSolo.class);
@@ -312,8 +376,11 @@ class EvacuationPolicyTest {
         void listsVmAsUnprotectedOnlyWhenMaintenanceIsTheCause() {
             for (var otherReason : List.of("excluded by placement.only", "no image")) {
                 var refusals = List.of(new PlacementRefusal(BETA, otherReason, true));
-                var state = new Running(lockstepVm().withSecondarySearch(1, refusals), ALPHA_REPLICA);
-                assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state))).as(otherReason).isEmpty();
+                var state =
+                        new Running(lockstepVm().withSecondarySearch(1, refusals), ALPHA_REPLICA);
+                assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state)))
+                        .as(otherReason)
+                        .isEmpty();
             }
             for (var maintenanceReason :
                     List.of(
@@ -321,8 +388,10 @@ class EvacuationPolicyTest {
                             "server beta is in maintenance",
                             "it is in maintenance and gets no VMs until you say so: belay server activate beta")) {
                 var refusals = List.of(new PlacementRefusal(BETA, maintenanceReason, true));
-                var state = new Running(lockstepVm().withSecondarySearch(1, refusals), ALPHA_REPLICA);
-                assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state))).containsExactly(WEB);
+                var state =
+                        new Running(lockstepVm().withSecondarySearch(1, refusals), ALPHA_REPLICA);
+                assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state)))
+                        .containsExactly(WEB);
             }
         }
 
@@ -341,16 +410,20 @@ class EvacuationPolicyTest {
     class MigratableVm {
         private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
         private static final Syncing MIGRATING =
-                new Syncing(enabledVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
-        private static final VmInput TRANSFER_CONFIRMED = new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA);
+                new Syncing(
+                        enabledVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
+        private static final VmInput TRANSFER_CONFIRMED =
+                new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA);
 
         @Test
         void migratesLiveToAnotherServer() {
-            assertThat(evacuationStatus(RUNNING, EVACUATING_ALPHA)).matches(VmEvacuationStatus::inProgress);
+            assertThat(evacuationStatus(RUNNING, EVACUATING_ALPHA))
+                    .matches(VmEvacuationStatus::inProgress);
             var reserving = stateAfter(RUNNING, EVACUATING_ALPHA, TICK);
             assertThat(actions(RUNNING, EVACUATING_ALPHA, TICK))
                     .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
-            assertThat(VmPendingActions.pendingActions(reserving)).contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+            assertThat(VmPendingActions.pendingActions(reserving))
+                    .contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
             assertThat(VmExplanation.of(reserving, EVACUATING_ALPHA.view()))
                     .contains("Reserving memory on server beta");
 
@@ -358,14 +431,20 @@ class EvacuationPolicyTest {
             assertThat(actions(reserving, EVACUATING_ALPHA, reserved))
                     .containsExactly(
                             new VmAction.PrepareSecondary(
-                                    BETA_REPLICA, ALPHA_REPLICA, PairPurpose.MIGRATION, SPEC, DiskHistory.NONE));
+                                    BETA_REPLICA,
+                                    ALPHA_REPLICA,
+                                    PairPurpose.MIGRATION,
+                                    SPEC,
+                                    DiskHistory.NONE));
             var syncing = (Syncing) stateAfter(reserving, EVACUATING_ALPHA, reserved);
-            assertThat(VmPendingActions.pendingActions(syncing)).contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+            assertThat(VmPendingActions.pendingActions(syncing))
+                    .contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
             assertThat(
                             actions(
                                     syncing,
                                     EVACUATING_ALPHA,
-                                    new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SyncCompleted(
+                                            ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .as("short timeout while the guest is paused")
                     .containsExactly(
                             new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA),
@@ -377,7 +456,10 @@ class EvacuationPolicyTest {
                             new VmAction.StopReplica(ALPHA_REPLICA, true));
             var resuming = stateAfter(syncing, EVACUATING_ALPHA, TRANSFER_CONFIRMED);
             var relocated =
-                    stateAfter(resuming, EVACUATING_ALPHA, new VmInput.SoloDone(BETA_REPLICA, ALPHA_REPLICA, List.of()));
+                    stateAfter(
+                            resuming,
+                            EVACUATING_ALPHA,
+                            new VmInput.SoloDone(BETA_REPLICA, ALPHA_REPLICA, List.of()));
             assertThat(relocated)
                     .isInstanceOfSatisfying(
                             Running.class,
@@ -393,7 +475,8 @@ class EvacuationPolicyTest {
         /** At this point the guest is paused, and both servers have its memory. */
         @Test
         void resumesOnSourceWhenTargetIsUnreachableAfterTransfer() {
-            var targetUnreachable = context(ALPHA_IN_MAINTENANCE, Samples.unreachableServer(BETA, I1, false));
+            var targetUnreachable =
+                    context(ALPHA_IN_MAINTENANCE, Samples.unreachableServer(BETA, I1, false));
             assertThat(actions(MIGRATING, targetUnreachable, TRANSFER_CONFIRMED))
                     .containsExactly(
                             new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA),
@@ -411,19 +494,29 @@ class EvacuationPolicyTest {
 
         @Test
         void retriesFailedMigrationIndefinitely() {
-            var syncFailed = new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "its disk is full");
+            var syncFailed =
+                    new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "its disk is full");
             assertThat(actions(MIGRATING, EVACUATING_ALPHA, syncFailed))
                     .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8));
             var refusals = List.of(new PlacementRefusal(BETA, "its disk is full", true));
-            var failedRepeatedly = new Running(enabledVm().with(E8).withSecondarySearch(50, refusals), ALPHA_REPLICA);
-            assertThat(stateAfter(failedRepeatedly, EVACUATING_ALPHA, new VmInput.BackOffElapsed(E8)))
+            var failedRepeatedly =
+                    new Running(
+                            enabledVm().with(E8).withSecondarySearch(50, refusals), ALPHA_REPLICA);
+            assertThat(
+                            stateAfter(
+                                    failedRepeatedly,
+                                    EVACUATING_ALPHA,
+                                    new VmInput.BackOffElapsed(E8)))
                     .isInstanceOf(Pairing.class);
             assertThat(evacuationStatus(failedRepeatedly, EVACUATING_ALPHA))
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("beta: its disk is full"))
                     .matches(status -> status.reason().contains("--restart-vms"));
-            var failedOnce = new Running(enabledVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
-            assertThat(evacuationStatus(failedOnce, EVACUATING_ALPHA)).matches(VmEvacuationStatus::inProgress);
+            var failedOnce =
+                    new Running(
+                            enabledVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
+            assertThat(evacuationStatus(failedOnce, EVACUATING_ALPHA))
+                    .matches(VmEvacuationStatus::inProgress);
             assertThat(stateAfter(failedRepeatedly, EVACUATING_ALPHA_WITH_RESTART, TICK))
                     .as("the operator allowed restarts")
                     .isInstanceOf(Stopping.class);
@@ -432,8 +525,10 @@ class EvacuationPolicyTest {
         @Test
         void clearsRefusalsWhenEvacuationEnds() {
             var refusals = List.of(new PlacementRefusal(BETA, "its disk is full", true));
-            var failedRepeatedly = new Running(enabledVm().withSecondarySearch(5, refusals), ALPHA_REPLICA);
-            assertThat(stateAfter(failedRepeatedly, BOTH_UP, TICK)).isEqualTo(new Running(enabledVm(), ALPHA_REPLICA));
+            var failedRepeatedly =
+                    new Running(enabledVm().withSecondarySearch(5, refusals), ALPHA_REPLICA);
+            assertThat(stateAfter(failedRepeatedly, BOTH_UP, TICK))
+                    .isEqualTo(new Running(enabledVm(), ALPHA_REPLICA));
             assertThat(VmStateMachine.decide(RUNNING, BOTH_UP, TICK)).isInstanceOf(Ignored.class);
         }
     }
@@ -443,8 +538,10 @@ class EvacuationPolicyTest {
      */
     @Nested
     class NonMigratableVm {
-        private static final ServerView INCOMPATIBLE_BETA = upServer(BETA, I1, 4096, Samples.OTHER_QEMU);
-        private static final VmDecisionContext RESTART_FORBIDDEN = context(ALPHA_IN_MAINTENANCE, INCOMPATIBLE_BETA);
+        private static final ServerView INCOMPATIBLE_BETA =
+                upServer(BETA, I1, 4096, Samples.OTHER_QEMU);
+        private static final VmDecisionContext RESTART_FORBIDDEN =
+                context(ALPHA_IN_MAINTENANCE, INCOMPATIBLE_BETA);
         private static final VmDecisionContext RESTART_ALLOWED =
                 context(serverInMaintenance(ALPHA, I2, true), INCOMPATIBLE_BETA);
         private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
@@ -481,7 +578,9 @@ class EvacuationPolicyTest {
                             Placing.class,
                             p -> {
                                 assertThat(p.candidate()).isEqualTo(BETA);
-                                assertThat(p.vm().failures()).as("the restart does not count as a failure").isZero();
+                                assertThat(p.vm().failures())
+                                        .as("the restart does not count as a failure")
+                                        .isZero();
                             });
         }
 
@@ -526,8 +625,10 @@ class EvacuationPolicyTest {
         @Test
         void reportsBlockedAfterRepeatedStartFailures() {
             var vm = Samples.vmInFailover();
-            var fewFailures = new BackingOff(vm.withFailures(3), BETA_REPLICA, Duration.ofSeconds(2));
-            var manyFailures = new BackingOff(vm.withFailures(4), BETA_REPLICA, Duration.ofSeconds(4));
+            var fewFailures =
+                    new BackingOff(vm.withFailures(3), BETA_REPLICA, Duration.ofSeconds(2));
+            var manyFailures =
+                    new BackingOff(vm.withFailures(4), BETA_REPLICA, Duration.ofSeconds(4));
 
             assertThat(evacuationStatus(fewFailures, RESTART_ALLOWED).inProgress()).isTrue();
             assertThat(evacuationStatus(manyFailures, RESTART_ALLOWED))
@@ -571,9 +672,16 @@ class EvacuationPolicyTest {
         @Test
         void restartsInPlaceWhenTargetRunsOutOfCapacity() {
             var stopping = stateAfter(RUNNING, RESTART_ALLOWED, TICK);
-            var noTarget = context(serverInMaintenance(ALPHA, I2, true), upServer(BETA, I1, MEMORY_MIB - 1));
+            var noTarget =
+                    context(
+                            serverInMaintenance(ALPHA, I2, true),
+                            upServer(BETA, I1, MEMORY_MIB - 1));
 
-            assertThat(stateAfter(stopping, noTarget, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "")))
+            assertThat(
+                            stateAfter(
+                                    stopping,
+                                    noTarget,
+                                    new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "")))
                     .isInstanceOfSatisfying(
                             Starting.class,
                             starting -> assertThat(starting.runRight().server()).isEqualTo(ALPHA));
@@ -597,7 +705,8 @@ class EvacuationPolicyTest {
 
             var state = stateAfter(waiting, context, TICK);
             assertThat(state).isInstanceOf(Waiting.class);
-            assertThat(VmExplanation.of(state, context.view())).contains("belay server activate alpha");
+            assertThat(VmExplanation.of(state, context.view()))
+                    .contains("belay server activate alpha");
         }
 
         @Test
@@ -612,7 +721,10 @@ class EvacuationPolicyTest {
                                     .withUpToDateDisksOn(ALPHA),
                             ALPHA_REPLICA);
             assertThat(evacuationStatus(mirrored, Samples.EVACUATING_ALPHA).inProgress()).isTrue();
-            var noTarget = context(serverInMaintenance(ALPHA, I2, true), serverInMaintenance(BETA, I1, false));
+            var noTarget =
+                    context(
+                            serverInMaintenance(ALPHA, I2, true),
+                            serverInMaintenance(BETA, I1, false));
             var unpaired = (Running) stateAfter(mirrored, noTarget, TICK);
             assertThat(evacuationStatus(unpaired, noTarget).reason())
                     .contains("Stop the VM", "make another server available");
@@ -626,7 +738,8 @@ class EvacuationPolicyTest {
                                     .with(Samples.E7),
                             ALPHA_REPLICA);
             assertThat(stateAfter(withLocalDisk, RESTART_ALLOWED, TICK)).isEqualTo(withLocalDisk);
-            assertThat(evacuationStatus(withLocalDisk, RESTART_ALLOWED).reason()).contains("local disk");
+            assertThat(evacuationStatus(withLocalDisk, RESTART_ALLOWED).reason())
+                    .contains("local disk");
         }
 
         private VmSpec specWithDisk(DiskKind kind) {

@@ -1,22 +1,22 @@
 package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.context;
+import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.mirroredVm;
 import static dev.belay.decision.Samples.serverInMaintenance;
-import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.upServer;
-import static dev.belay.decision.Samples.enabledVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -27,8 +27,9 @@ import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.MemoryClaim;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerStateMachineTest;
+import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.VmEvent;
@@ -36,7 +37,6 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -51,7 +51,8 @@ class EvacuationTargetTest {
     private static final VmInput TICK = new VmInput.Tick();
 
     private static List<VmAction> actions(VmState state, VmDecisionContext context, VmInput input) {
-        return VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted
+        return VmStateMachine.decide(state, context, input)
+                        instanceof Accepted<VmEvent, VmAction> accepted
                 ? accepted.actions()
                 : List.of();
     }
@@ -72,7 +73,8 @@ class EvacuationTargetTest {
 
     @Test
     void ignoresClaimsThatTargetCannotSatisfy() {
-        for (var claim : List.of(memoryClaim("refused", 10, 4096, BETA), memoryClaim("too-big", 10, 4097))) {
+        for (var claim :
+                List.of(memoryClaim("refused", 10, 4096, BETA), memoryClaim("too-big", 10, 4097))) {
             assertThat(
                             actions(
                                     RUNNING,
@@ -90,15 +92,24 @@ class EvacuationTargetTest {
     void ignoresOwnMemoryClaim() {
         var stopping = new Stopping(enabledVm(), ALPHA_REPLICA, false, true);
         var ownClaim = VmPriority.memoryClaim(stopping, Optional.empty()).orElseThrow();
-        var context = contextWithClaim(ownClaim, ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB));
+        var context =
+                contextWithClaim(ownClaim, ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB));
 
-        assertThat(actions(stopping, context, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "")))
+        assertThat(
+                        actions(
+                                stopping,
+                                context,
+                                new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "")))
                 .contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
     }
 
     @Test
     void acceptsThirdServerWithCapacityForSecondaryAndAllClaims() {
-        var pair = new Lockstep(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
+        var pair =
+                new Lockstep(
+                        lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA);
         var context =
                 contextWithClaim(
                         memoryClaim("db", 0, 4096 - 2 * MEMORY_MIB),
@@ -106,12 +117,16 @@ class EvacuationTargetTest {
                         serverInMaintenance(BETA, I1, false),
                         upServer(GAMMA, I1, 4096));
 
-        assertThat(actions(pair, context, TICK)).contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+        assertThat(actions(pair, context, TICK))
+                .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
     }
 
     @Test
     void rejectsTargetWithoutDiskCopy() {
-        var mirrored = new Running(mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+        var mirrored =
+                new Running(
+                        mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                        ALPHA_REPLICA);
         var context =
                 context(
                         ALPHA_IN_MAINTENANCE,
@@ -124,13 +139,22 @@ class EvacuationTargetTest {
     /** The cluster view can lag, and may still show alpha as available. */
     @Test
     void rejectsCurrentServerAsTarget() {
-        assertThat(evacuationStatus(RUNNING, upServer(ALPHA, I2, 8192), upServer(BETA, I1, MEMORY_MIB - 1)))
+        assertThat(
+                        evacuationStatus(
+                                RUNNING,
+                                upServer(ALPHA, I2, 8192),
+                                upServer(BETA, I1, MEMORY_MIB - 1)))
                 .matches(status -> !status.inProgress());
     }
 
     @Test
     void reasonListsOnlyOtherServers() {
-        assertThat(evacuationStatus(RUNNING, ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB - 1)).reason())
+        assertThat(
+                        evacuationStatus(
+                                        RUNNING,
+                                        ALPHA_IN_MAINTENANCE,
+                                        upServer(BETA, I1, MEMORY_MIB - 1))
+                                .reason())
                 .contains("beta: only 1023 MiB")
                 .doesNotContain("alpha:");
     }

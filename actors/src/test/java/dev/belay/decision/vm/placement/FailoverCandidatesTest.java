@@ -1,22 +1,22 @@
 package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.QEMU;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.mirroredVm;
-import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -24,9 +24,11 @@ import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -35,13 +37,11 @@ import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -78,7 +78,8 @@ class FailoverCandidatesTest {
 
     private static Present vmWithSharedDisk(VmName name, boolean running) {
         var vm =
-                Vm.create(Samples.spec(name, DiskKind.SHARED), DesiredState.RUNNING, Epoch.NONE).with(E7);
+                Vm.create(Samples.spec(name, DiskKind.SHARED), DesiredState.RUNNING, Epoch.NONE)
+                        .with(E7);
         return running
                 ? new Running(vm, new RunRight(name, E7, ALPHA, I2))
                 : new Waiting(vm, List.of());
@@ -88,17 +89,27 @@ class FailoverCandidatesTest {
     void listsVmsThatCouldFailOverToServer() {
         assertThat(candidates(BETA, RUNNING)).containsExactly(WEB);
         assertThat(candidates(ALPHA, RUNNING)).isEmpty();
-        assertThat(candidates(ALPHA, new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1))))
+        assertThat(
+                        candidates(
+                                ALPHA,
+                                new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1))))
                 .containsExactly(WEB);
-        assertThat(candidates(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED)))).isEmpty();
-        assertThat(candidates(BETA, new Running(mirroredVm().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
+        assertThat(candidates(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED))))
+                .isEmpty();
+        assertThat(
+                        candidates(
+                                BETA,
+                                new Running(
+                                        mirroredVm().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
                 .as("beta has no copy of the disks")
                 .isEmpty();
         assertThat(
                         candidates(
                                 BETA,
                                 new VmState.Lockstep(
-                                        lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA)))
+                                        lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                                        ALPHA_REPLICA,
+                                        BETA_REPLICA)))
                 .as("beta already runs the secondary")
                 .isEmpty();
     }
@@ -124,7 +135,8 @@ class FailoverCandidatesTest {
     void vmIsDegradedWhenFailoverTargetLacksPrerequisite() {
         var context = context(upServer(ALPHA, I2, 4096), BETA_WITHOUT_BRIDGE);
 
-        assertThat(VmExplanation.protection(RUNNING, context.view())).isEqualTo(Protection.DEGRADED);
+        assertThat(VmExplanation.protection(RUNNING, context.view()))
+                .isEqualTo(Protection.DEGRADED);
         assertThat(VmExplanation.of(RUNNING, context.view()))
                 .contains("beta: This server has no bridge 'br7'");
     }
@@ -133,13 +145,17 @@ class FailoverCandidatesTest {
     void skipsServerWithMissingPrerequisite() {
         var context = context(upServer(ALPHA, I2, MEMORY_MIB), BETA_WITHOUT_BRIDGE);
 
-        assertThat(VmStateMachine.decide(new Waiting(enabledVm(), List.of()), context, new VmInput.Tick()))
+        assertThat(
+                        VmStateMachine.decide(
+                                new Waiting(enabledVm(), List.of()), context, new VmInput.Tick()))
                 .isInstanceOfSatisfying(
                         Decision.Accepted.class,
                         accepted ->
                                 assertThat(accepted.actions())
                                         .isEqualTo(
-                                                List.of(new VmAction.Reserve(ALPHA, E8, MEMORY_MIB))));
+                                                List.of(
+                                                        new VmAction.Reserve(
+                                                                ALPHA, E8, MEMORY_MIB))));
     }
 
     /**
@@ -150,8 +166,11 @@ class FailoverCandidatesTest {
     void doesNotRenewReservationOnNewIncarnation() {
         var reserve = new VmAction.Reserve(ALPHA, E7, MEMORY_MIB);
 
-        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, I2, 0))::view)).contains(reserve);
-        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, Samples.I3, 0))::view))
+        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, I2, 0))::view))
+                .contains(reserve);
+        assertThat(
+                        VmPendingActions.pendingActions(
+                                RUNNING, context(upServer(ALPHA, Samples.I3, 0))::view))
                 .doesNotContain(reserve)
                 .contains(new VmAction.CheckIncarnation(ALPHA, I2));
     }
@@ -159,9 +178,11 @@ class FailoverCandidatesTest {
     @Test
     void reportsLastFailureUntilNextStart() {
         VmState failed =
-                VmEventHandler.apply(RUNNING, new VmEvent.StartFailed(AT, ALPHA_REPLICA, "no base.img", true));
+                VmEventHandler.apply(
+                        RUNNING, new VmEvent.StartFailed(AT, ALPHA_REPLICA, "no base.img", true));
         failed =
-                VmEventHandler.apply(failed, new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, Duration.ofSeconds(2)));
+                VmEventHandler.apply(
+                        failed, new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, Duration.ofSeconds(2)));
         assertThat(VmExplanation.of(failed, context().view()))
                 .contains("Failed on server alpha", "no base.img", " 2 s");
 
@@ -170,7 +191,8 @@ class FailoverCandidatesTest {
                 .endsWith("Last failure: no base.img.");
         assertThat(
                         VmExplanation.of(
-                                VmEventHandler.apply(waiting, new VmEvent.RunRightGranted(AT, ALPHA_REPLICA)),
+                                VmEventHandler.apply(
+                                        waiting, new VmEvent.RunRightGranted(AT, ALPHA_REPLICA)),
                                 context().view()))
                 .doesNotContain("no base.img");
     }

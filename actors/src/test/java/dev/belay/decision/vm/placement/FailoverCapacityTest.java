@@ -13,11 +13,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.ClusterView.Shortage;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
@@ -61,7 +61,10 @@ class FailoverCapacityTest {
     @Test
     void combinesCapacityOfSeveralServers() {
         assertThat(
-                        viewWithShortages(List.of(WEB, MAIL, DB), upServer(BETA, I1, 2048), upServer(GAMMA, I1, 3072))
+                        viewWithShortages(
+                                        List.of(WEB, MAIL, DB),
+                                        upServer(BETA, I1, 2048),
+                                        upServer(GAMMA, I1, 3072))
                                 .shortages())
                 .isEmpty();
     }
@@ -83,7 +86,12 @@ class FailoverCapacityTest {
                         runningOnAlpha("other", 4096, 50).vm(),
                         new RunRight(new VmName("other"), E7, GAMMA, I1));
 
-        assertThat(viewWithShortages(List.of(WEB, vmOnGamma), upServer(BETA, I1, 4096), upServer(GAMMA, I1, 0)).shortages())
+        assertThat(
+                        viewWithShortages(
+                                        List.of(WEB, vmOnGamma),
+                                        upServer(BETA, I1, 4096),
+                                        upServer(GAMMA, I1, 0))
+                                .shortages())
                 .isEmpty();
     }
 }

@@ -1,13 +1,13 @@
 package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.lockstepVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.vm.placement.LeaderTransferPolicy.Voter;
@@ -44,7 +44,12 @@ class LeaderTransferPolicyTest {
 
     @Test
     void transfersToWitnessWhenLeaderRunsLockstepVm() {
-        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(ALPHA, 2), server(BETA, 1), WITNESS))
+        assertThat(
+                        transferTargets(
+                                LeaderTransferPolicy.MIN_STABLE_POLLS,
+                                server(ALPHA, 2),
+                                server(BETA, 1),
+                                WITNESS))
                 .containsExactly(GAMMA);
     }
 
@@ -61,22 +66,47 @@ class LeaderTransferPolicyTest {
 
     @Test
     void prefersWitnessWhenCostsAreEqual() {
-        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(ALPHA, 2), server(BETA, 0), WITNESS))
+        assertThat(
+                        transferTargets(
+                                LeaderTransferPolicy.MIN_STABLE_POLLS,
+                                server(ALPHA, 2),
+                                server(BETA, 0),
+                                WITNESS))
                 .containsExactly(GAMMA);
     }
 
     @Test
     void voterOrderDoesNotAffectChoice() {
-        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(BETA, 0), server(ALPHA, 2), WITNESS))
+        assertThat(
+                        transferTargets(
+                                LeaderTransferPolicy.MIN_STABLE_POLLS,
+                                server(BETA, 0),
+                                server(ALPHA, 2),
+                                WITNESS))
                 .containsExactly(GAMMA);
-        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(ALPHA, 2), server(GAMMA, 0), server(BETA, 0)))
+        assertThat(
+                        transferTargets(
+                                LeaderTransferPolicy.MIN_STABLE_POLLS,
+                                server(ALPHA, 2),
+                                server(GAMMA, 0),
+                                server(BETA, 0)))
                 .containsExactly(BETA);
     }
 
     @Test
     void doesNotTransferUntilCandidateIsStable() {
-        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS - 1, server(ALPHA, 2), WITNESS)).isEmpty();
-        var almostStable = new LeaderTransferPolicy(Optional.of(GAMMA), LeaderTransferPolicy.MIN_STABLE_POLLS - 1, 1_000_000, 0);
+        assertThat(
+                        transferTargets(
+                                LeaderTransferPolicy.MIN_STABLE_POLLS - 1,
+                                server(ALPHA, 2),
+                                WITNESS))
+                .isEmpty();
+        var almostStable =
+                new LeaderTransferPolicy(
+                        Optional.of(GAMMA),
+                        LeaderTransferPolicy.MIN_STABLE_POLLS - 1,
+                        1_000_000,
+                        0);
         var interrupted = almostStable.poll(ALPHA, List.of(server(ALPHA, 0), WITNESS));
         assertThat(interrupted.transferTo()).isEmpty();
         assertThat(interrupted.next().poll(ALPHA, List.of(server(ALPHA, 2), WITNESS)).transferTo())
@@ -86,9 +116,20 @@ class LeaderTransferPolicyTest {
 
     @Test
     void waitsForCooldownBeforeRetrying() {
-        assertThat(transferTargets(2 * LeaderTransferPolicy.MIN_STABLE_POLLS + LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 1, server(ALPHA, 2), WITNESS))
+        assertThat(
+                        transferTargets(
+                                2 * LeaderTransferPolicy.MIN_STABLE_POLLS
+                                        + LeaderTransferPolicy.BASE_COOLDOWN_POLLS
+                                        - 1,
+                                server(ALPHA, 2),
+                                WITNESS))
                 .hasSize(1);
-        assertThat(transferTargets(2 * LeaderTransferPolicy.MIN_STABLE_POLLS + LeaderTransferPolicy.BASE_COOLDOWN_POLLS, server(ALPHA, 2), WITNESS))
+        assertThat(
+                        transferTargets(
+                                2 * LeaderTransferPolicy.MIN_STABLE_POLLS
+                                        + LeaderTransferPolicy.BASE_COOLDOWN_POLLS,
+                                server(ALPHA, 2),
+                                WITNESS))
                 .hasSize(2);
     }
 
@@ -96,11 +137,18 @@ class LeaderTransferPolicyTest {
     void cooldownAlsoElapsesWhileNodeIsFollower() {
         var afterTransfer = afterFirstTransfer();
         var reelected = pollAsFollower(afterTransfer, LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 1);
-        assertThat(countPollsUntilTransfer(reelected)).isEqualTo(1 + LeaderTransferPolicy.MIN_STABLE_POLLS);
+        assertThat(countPollsUntilTransfer(reelected))
+                .isEqualTo(1 + LeaderTransferPolicy.MIN_STABLE_POLLS);
         assertThat(countPollsUntilTransfer(pollAsFollower(afterTransfer, 5)))
                 .as("leadership returned quickly")
-                .isEqualTo(LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 5 + LeaderTransferPolicy.MIN_STABLE_POLLS);
-        assertThat(countPollsUntilTransfer(pollAsFollower(afterTransfer, LeaderTransferPolicy.BASE_COOLDOWN_POLLS)))
+                .isEqualTo(
+                        LeaderTransferPolicy.BASE_COOLDOWN_POLLS
+                                - 5
+                                + LeaderTransferPolicy.MIN_STABLE_POLLS);
+        assertThat(
+                        countPollsUntilTransfer(
+                                pollAsFollower(
+                                        afterTransfer, LeaderTransferPolicy.BASE_COOLDOWN_POLLS)))
                 .isEqualTo(LeaderTransferPolicy.MIN_STABLE_POLLS);
     }
 
@@ -132,7 +180,11 @@ class LeaderTransferPolicyTest {
             state = pollUntilTransfer(state);
             assertThat(state.backoffExponent()).isEqualTo(attempt);
         }
-        var longTimeFollower = pollAsFollower(state, LeaderTransferPolicy.BACKOFF_RESET_COOLDOWNS * (LeaderTransferPolicy.BASE_COOLDOWN_POLLS << 3));
+        var longTimeFollower =
+                pollAsFollower(
+                        state,
+                        LeaderTransferPolicy.BACKOFF_RESET_COOLDOWNS
+                                * (LeaderTransferPolicy.BASE_COOLDOWN_POLLS << 3));
         assertThat(pollUntilTransfer(longTimeFollower).backoffExponent()).isZero();
     }
 

@@ -1,8 +1,10 @@
 package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
@@ -10,34 +12,32 @@ import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.OTHER_QEMU;
 import static dev.belay.decision.Samples.QEMU;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
-import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmState.Syncing;
-import dev.belay.decision.vm.state.VmState.GoingSolo;
-import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
-import dev.belay.model.spec.Hardware;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.Hardware;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -51,7 +51,9 @@ class PairEligibilityTest {
      * A VM with a disk mirror on beta but no secondary. Mirroring works between any QEMU versions.
      */
     private static final Running MIRRORED =
-            new Running(lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+            new Running(
+                    lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    ALPHA_REPLICA);
 
     private static Decision<VmEvent, VmAction> onTick(Running state, ServerView... servers) {
         return VmStateMachine.decide(state, context(servers), new VmInput.Tick());
@@ -76,7 +78,11 @@ class PairEligibilityTest {
 
     private static QemuInfo unverifiedQemu(String reason) {
         return new QemuInfo(
-                QEMU.version(), QEMU.machine(), QEMU.accelerator(), QEMU.cpu(), Optional.of(reason));
+                QEMU.version(),
+                QEMU.machine(),
+                QEMU.accelerator(),
+                QEMU.cpu(),
+                Optional.of(reason));
     }
 
     private static QemuInfo qemuWith(String machine, String accelerator, String cpu) {
@@ -84,7 +90,8 @@ class PairEligibilityTest {
     }
 
     private static ServerView serverWithCpu(ServerName name, String details) {
-        return upServer(name, I1, 8192, qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
+        return upServer(
+                name, I1, 8192, qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
     }
 
     @Test
@@ -95,10 +102,21 @@ class PairEligibilityTest {
         var withoutScaling = serverWithCpu(new ServerName("gamma"), "TSC 2400000 kHz");
         var migration = PairPurpose.MIGRATION;
 
-        assertThat(PairEligibility.targetRefusal(spec, migration, slowerTsc, withScaling)).isEmpty();
-        assertThat(PairEligibility.targetRefusal(spec, migration, withScaling, slowerTsc)).isPresent();
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.LOCKSTEP, slowerTsc, withScaling)).isPresent();
-        assertThat(PairEligibility.tscScalingRefusal(spec, migration, List.of(slowerTsc, withScaling), slowerTsc, withScaling))
+        assertThat(PairEligibility.targetRefusal(spec, migration, slowerTsc, withScaling))
+                .isEmpty();
+        assertThat(PairEligibility.targetRefusal(spec, migration, withScaling, slowerTsc))
+                .isPresent();
+        assertThat(
+                        PairEligibility.targetRefusal(
+                                spec, PairPurpose.LOCKSTEP, slowerTsc, withScaling))
+                .isPresent();
+        assertThat(
+                        PairEligibility.tscScalingRefusal(
+                                spec,
+                                migration,
+                                List.of(slowerTsc, withScaling),
+                                slowerTsc,
+                                withScaling))
                 .isEmpty();
         assertThat(
                         PairEligibility.tscScalingRefusal(
@@ -137,7 +155,9 @@ class PairEligibilityTest {
 
     @Test
     void rejectsServerWithDifferentQemuVersion() {
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, OTHER_QEMU)))
+        assertThat(
+                        refusalExplanation(
+                                upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, OTHER_QEMU)))
                 .contains("beta: has QEMU 9.2.0 but alpha has 11.1.3");
     }
 
@@ -145,24 +165,44 @@ class PairEligibilityTest {
     void vmWithHostCpuMigratesOnlyWithinSameQemuMinorVersion() {
         var spec = VmSpec.of(new VmName("web"), 64);
         var source =
-                upServer(ALPHA, I2, 8192, new QemuInfo("11.1.3", "pc", "kvm", "host", Optional.empty()));
-        var patchUpgrade = upServer(BETA, I1, 8192, new QemuInfo("11.1.4", "pc", "kvm", "host", Optional.empty()));
-        var minorUpgrade = upServer(BETA, I1, 8192, new QemuInfo("11.2.0", "pc", "kvm", "host", Optional.empty()));
+                upServer(
+                        ALPHA,
+                        I2,
+                        8192,
+                        new QemuInfo("11.1.3", "pc", "kvm", "host", Optional.empty()));
+        var patchUpgrade =
+                upServer(
+                        BETA,
+                        I1,
+                        8192,
+                        new QemuInfo("11.1.4", "pc", "kvm", "host", Optional.empty()));
+        var minorUpgrade =
+                upServer(
+                        BETA,
+                        I1,
+                        8192,
+                        new QemuInfo("11.2.0", "pc", "kvm", "host", Optional.empty()));
 
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, source, patchUpgrade)).isEmpty();
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, source, minorUpgrade)).isPresent();
+        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, source, patchUpgrade))
+                .isEmpty();
+        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, source, minorUpgrade))
+                .isPresent();
     }
 
     @Test
     void newerQemuAcceptsMigrationButNotLockstep() {
         var spec = VmSpec.of(new VmName("web"), 64);
-        var newerQemu = new QemuInfo("11.2.0", "pc-i440fx-11.2", "kvm", QEMU.cpu(), Optional.empty());
+        var newerQemu =
+                new QemuInfo("11.2.0", "pc-i440fx-11.2", "kvm", QEMU.cpu(), Optional.empty());
         var older = upServer(ALPHA, I2, 8192);
         var newer = upServer(BETA, I1, 8192, newerQemu);
 
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, older, newer)).isEmpty();
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, newer, older)).isPresent();
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.LOCKSTEP, older, newer)).isPresent();
+        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, older, newer))
+                .isEmpty();
+        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, newer, older))
+                .isPresent();
+        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.LOCKSTEP, older, newer))
+                .isPresent();
     }
 
     @Test
@@ -182,12 +222,19 @@ class PairEligibilityTest {
     /** The mirror sync can take a long time and would delay lockstep. */
     @Test
     void abortsMirrorSyncWhenLockstepBecomesPossible() {
-        var syncing = new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40);
+        var syncing =
+                new Syncing(
+                        lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40);
         var incompatibleBeta = upServer(BETA, I1, 8192, OTHER_QEMU);
         var tick = new VmInput.Tick();
-        assertThat(VmStateMachine.decide(syncing, context(upServer(ALPHA, I2, 8192), incompatibleBeta), tick))
+        assertThat(
+                        VmStateMachine.decide(
+                                syncing,
+                                context(upServer(ALPHA, I2, 8192), incompatibleBeta),
+                                tick))
                 .isInstanceOf(Ignored.class);
-        var context = context(upServer(ALPHA, I2, 8192), incompatibleBeta, upServer(GAMMA, I1, 8192));
+        var context =
+                context(upServer(ALPHA, I2, 8192), incompatibleBeta, upServer(GAMMA, I1, 8192));
         assertThat(VmStateMachine.decide(syncing, context, tick))
                 .isInstanceOfSatisfying(
                         Accepted.class,
@@ -213,14 +260,18 @@ class PairEligibilityTest {
     @Test
     void rejectsDifferentMachineType() {
         var betaQemu = qemuWith("pc-q35-11.1", QEMU.accelerator(), QEMU.cpu());
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, betaQemu)))
+        assertThat(
+                        refusalExplanation(
+                                upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, betaQemu)))
                 .contains("pc-q35-11.1 but alpha uses pc-i440fx-11.1");
     }
 
     @Test
     void rejectsDifferentAccelerator() {
         var betaQemu = qemuWith(QEMU.machine(), "tcg", QEMU.cpu());
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, betaQemu)))
+        assertThat(
+                        refusalExplanation(
+                                upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, betaQemu)))
                 .contains("beta: uses accelerator tcg but alpha uses kvm");
     }
 
@@ -232,14 +283,20 @@ class PairEligibilityTest {
     void rejectsDifferentHostCpu() {
         var alphaQemu = qemuWith(QEMU.machine(), "kvm", "host (AMD EPYC 9354)");
         var betaQemu = qemuWith(QEMU.machine(), "kvm", "host (Intel Xeon Gold 6130)");
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192, alphaQemu), upServer(BETA, I1, 8192, betaQemu)))
+        assertThat(
+                        refusalExplanation(
+                                upServer(ALPHA, I2, 8192, alphaQemu),
+                                upServer(BETA, I1, 8192, betaQemu)))
                 .contains(
                         "beta: uses CPU model host (Intel Xeon Gold 6130) but alpha uses host (AMD EPYC 9354)");
     }
 
     @Test
     void rejectsTargetWithUnverifiedQemu() {
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, unverifiedQemu("self-test failed"))))
+        assertThat(
+                        refusalExplanation(
+                                upServer(ALPHA, I2, 8192),
+                                upServer(BETA, I1, 8192, unverifiedQemu("self-test failed"))))
                 .contains("beta: self-test failed");
     }
 
@@ -249,7 +306,10 @@ class PairEligibilityTest {
      */
     @Test
     void rejectsSourceWithUnverifiedQemu() {
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192, unverifiedQemu("self-test failed")), upServer(BETA, I1, 8192)))
+        assertThat(
+                        refusalExplanation(
+                                upServer(ALPHA, I2, 8192, unverifiedQemu("self-test failed")),
+                                upServer(BETA, I1, 8192)))
                 .contains("alpha: the VM is running there, but self-test failed");
     }
 
@@ -275,15 +335,26 @@ class PairEligibilityTest {
         assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), initializing))
                 .contains("beta: the server has not reported its QEMU version");
         var view = context(upServer(ALPHA, I2, 8192), initializing).view();
-        assertThat(view.isAnotherServerInitializing(ALPHA)).as("a shutdown of alpha waits for beta").isTrue();
+        assertThat(view.isAnotherServerInitializing(ALPHA))
+                .as("a shutdown of alpha waits for beta")
+                .isTrue();
         assertThat(view.isAnotherServerInitializing(BETA)).isFalse();
     }
 
     @Test
     void differentCpuVendorsAllowOnlyMirroring() {
         var intel =
-                upServer(ALPHA, I2, 8192, qemuWith(QEMU.machine(), "kvm", "default; vendor GenuineIntel"));
-        var amd = upServer(BETA, I1, 8192, qemuWith(QEMU.machine(), "kvm", "default; vendor AuthenticAMD"));
+                upServer(
+                        ALPHA,
+                        I2,
+                        8192,
+                        qemuWith(QEMU.machine(), "kvm", "default; vendor GenuineIntel"));
+        var amd =
+                upServer(
+                        BETA,
+                        I1,
+                        8192,
+                        qemuWith(QEMU.machine(), "kvm", "default; vendor AuthenticAMD"));
 
         assertThat(refusalExplanation(intel, amd))
                 .contains("beta: has CPU vendor AuthenticAMD but alpha has GenuineIntel");
@@ -294,7 +365,9 @@ class PairEligibilityTest {
                                 intel,
                                 amd))
                 .isPresent();
-        assertThat(PairEligibility.targetRefusal(VmSpec.of(new VmName("web"), 64), PairPurpose.MIRROR, intel, amd))
+        assertThat(
+                        PairEligibility.targetRefusal(
+                                VmSpec.of(new VmName("web"), 64), PairPurpose.MIRROR, intel, amd))
                 .isEmpty();
     }
 }

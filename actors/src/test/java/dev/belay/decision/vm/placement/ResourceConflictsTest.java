@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -22,7 +22,9 @@ class ResourceConflictsTest {
     private static Vm vmWithLocalDisk(VmName name, String server) {
         var disk = new DiskSpec("data", DiskKind.LOCAL, Optional.of("/srv/data.raw"), "raw", 0);
         return Vm.create(
-                        VmSpec.of(name, 128).withDisks(List.of(disk)), DesiredState.RUNNING, Epoch.NONE)
+                        VmSpec.of(name, 128).withDisks(List.of(disk)),
+                        DesiredState.RUNNING,
+                        Epoch.NONE)
                 .withUpToDateDisksOn(new ServerName(server));
     }
 
@@ -30,8 +32,10 @@ class ResourceConflictsTest {
     void localDiskConflictsWithWaitingVmOnlyOnSameServer() {
         var vm = vmWithLocalDisk(new VmName("own"), "alpha");
 
-        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("bravo")))).isEmpty();
-        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("alpha")))).contains(OTHER_VM);
+        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("bravo"))))
+                .isEmpty();
+        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("alpha"))))
+                .contains(OTHER_VM);
     }
 
     private static Waiting otherWaitingVm(String server) {
@@ -43,10 +47,13 @@ class ResourceConflictsTest {
         var spec = vmWithLocalDisk(new VmName("own"), "alpha").spec();
         for (var path : List.of("/srv//./data.raw", "/../tmp/../srv/data.raw", "/srv/x/data.raw")) {
             var otherSpec =
-                    VmSpec.of(OTHER_VM, 128).withDisks(List.of(spec.disks().getFirst().withPath(path)));
+                    VmSpec.of(OTHER_VM, 128)
+                            .withDisks(List.of(spec.disks().getFirst().withPath(path)));
             assertThat(
                             ResourceConflicts.validate(
-                                    spec, List.of(ResourceConflicts.VmResources.of(otherSpec)), VmName::value))
+                                    spec,
+                                    List.of(ResourceConflicts.VmResources.of(otherSpec)),
+                                    VmName::value))
                     .as(path)
                     .hasSize(path.contains("/x/") ? 0 : 1);
         }

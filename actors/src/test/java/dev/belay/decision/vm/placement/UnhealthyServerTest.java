@@ -1,8 +1,10 @@
 package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
 import static dev.belay.decision.Samples.E8;
@@ -11,47 +13,45 @@ import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NO_CARRIER;
-import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
-import static dev.belay.decision.Samples.serverInMaintenance;
-import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.serverInMaintenance;
+import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.DesiredState;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.NicSpec;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -72,14 +72,19 @@ class UnhealthyServerTest {
     private static final Component OVERHEATING =
             new Component(Kind.TEMPERATURE, "nvme0", Health.DEGRADED, "90 °C");
 
-    private static final ServerView UNHEALTHY_ALPHA = withComponents(upServer(ALPHA, I2, 8192), FAILED_MEMORY);
+    private static final ServerView UNHEALTHY_ALPHA =
+            withComponents(upServer(ALPHA, I2, 8192), FAILED_MEMORY);
     private static final ServerView HEALTHY_BETA = upServer(BETA, I1, 4096);
-    private static final VmDecisionContext ONLY_BETA_HEALTHY = context(UNHEALTHY_ALPHA, HEALTHY_BETA);
+    private static final VmDecisionContext ONLY_BETA_HEALTHY =
+            context(UNHEALTHY_ALPHA, HEALTHY_BETA);
     private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
     private static final Syncing MIGRATING =
             new Syncing(enabledVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
     private static final Lockstep LOCKSTEP =
-            new Lockstep(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
+            new Lockstep(
+                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA);
 
     private static ServerView withComponents(ServerView server, Component... components) {
         return new ServerView(
@@ -99,13 +104,15 @@ class UnhealthyServerTest {
     }
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
-        return VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted
+        return VmStateMachine.decide(state, context, input)
+                        instanceof Accepted<VmEvent, VmAction> accepted
                 ? applyEvents(state, accepted.events())
                 : state;
     }
 
     private static List<VmAction> actions(VmState state, VmDecisionContext context, VmInput input) {
-        return VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted
+        return VmStateMachine.decide(state, context, input)
+                        instanceof Accepted<VmEvent, VmAction> accepted
                 ? accepted.actions()
                 : List.of();
     }
@@ -136,10 +143,16 @@ class UnhealthyServerTest {
                         s ->
                                 assertThat(s.vm().secondarySearch().refusals())
                                         .singleElement()
-                                        .matches(refusal -> refusal.reason().contains("also unhealthy")));
-        assertThat(VmStateMachine.decide(state, context, TICK).toString()).doesNotContain("NoPeerFound");
+                                        .matches(refusal ->
+                                                refusal.reason().contains("also unhealthy")));
+        assertThat(VmStateMachine.decide(state, context, TICK).toString())
+                .doesNotContain("NoPeerFound");
         assertThat(VmExplanation.of(state, context.view())).contains("The VM stays");
-        assertThat(stateAfter(RUNNING, context(UNHEALTHY_ALPHA, withComponents(HEALTHY_BETA, OVERHEATING)), TICK))
+        assertThat(
+                        stateAfter(
+                                RUNNING,
+                                context(UNHEALTHY_ALPHA, withComponents(HEALTHY_BETA, OVERHEATING)),
+                                TICK))
                 .as("overheating is less severe than failed memory")
                 .isInstanceOf(Pairing.class);
     }
@@ -152,12 +165,14 @@ class UnhealthyServerTest {
     void cancelsMigrationWhenTargetBecomesEquallyUnhealthy() {
         assertThat(stateAfter(MIGRATING, ONLY_BETA_HEALTHY, TICK)).isEqualTo(MIGRATING);
         var context = context(UNHEALTHY_ALPHA, withComponents(HEALTHY_BETA, FAILED_MEMORY));
-        assertThat(actions(MIGRATING, context, TICK)).contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+        assertThat(actions(MIGRATING, context, TICK))
+                .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
     }
 
     @Test
     void cancelsMigrationButDoesNotMigrateBackWhenServerRecovers() {
-        assertThat(actions(MIGRATING, BOTH_UP, TICK)).contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+        assertThat(actions(MIGRATING, BOTH_UP, TICK))
+                .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
         var migrated = new Running(enabledVm().with(E8), BETA_REPLICA);
         assertThat(VmStateMachine.decide(migrated, BOTH_UP, TICK)).isInstanceOf(Ignored.class);
     }
@@ -165,7 +180,8 @@ class UnhealthyServerTest {
     @Test
     void doesNotMigrateWhileFailoverIsDisarmed() {
         var view =
-                new ClusterView(ONLY_BETA_HEALTHY.view().servers(), Optional.of(DISARM_PERIOD), List.of());
+                new ClusterView(
+                        ONLY_BETA_HEALTHY.view().servers(), Optional.of(DISARM_PERIOD), List.of());
         var context = new VmDecisionContext(AT, "witness", view);
         assertThat(stateAfter(RUNNING, context, TICK)).isInstanceOf(Running.class);
         assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
@@ -175,7 +191,11 @@ class UnhealthyServerTest {
     void lockstepVmSwitchesOverToHealthyServer() {
         assertThat(actions(LOCKSTEP, ONLY_BETA_HEALTHY, TICK))
                 .contains(new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, false));
-        var solo = stateAfter(LOCKSTEP, ONLY_BETA_HEALTHY, new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false));
+        var solo =
+                stateAfter(
+                        LOCKSTEP,
+                        ONLY_BETA_HEALTHY,
+                        new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false));
         assertThat(solo)
                 .isInstanceOfSatisfying(
                         GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(BETA_REPLICA));
@@ -185,9 +205,11 @@ class UnhealthyServerTest {
 
     @Test
     void allowsSecondaryOnUnhealthyServerAsLastResort() {
-        var context = context(upServer(ALPHA, I2, 8192), withComponents(HEALTHY_BETA, FAILED_MEMORY));
+        var context =
+                context(upServer(ALPHA, I2, 8192), withComponents(HEALTHY_BETA, FAILED_MEMORY));
         assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
-        assertThat(stateAfter(new Running(lockstepVm(), ALPHA_REPLICA), context, TICK)).isInstanceOf(Pairing.class);
+        assertThat(stateAfter(new Running(lockstepVm(), ALPHA_REPLICA), context, TICK))
+                .isInstanceOf(Pairing.class);
     }
 
     /**
@@ -205,17 +227,35 @@ class UnhealthyServerTest {
                                 .withMirror(BETA_REPLICA),
                         ALPHA_REPLICA);
         var degradedDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
-        var context = context(withComponents(upServer(ALPHA, I2, 8192), degradedDrive, FAILED_MEMORY), HEALTHY_BETA);
+        var context =
+                context(
+                        withComponents(upServer(ALPHA, I2, 8192), degradedDrive, FAILED_MEMORY),
+                        HEALTHY_BETA);
 
         var reserving = (Pairing) stateAfter(mirrored, context, TICK);
-        assertThat(reserving.vm().upToDateServers()).as("both copies are still up to date").containsExactly(ALPHA, BETA);
-        assertThat(stateAfter(reserving, context, new VmInput.ReservationRefused(BETA, E8, "not enough memory")))
-                .isInstanceOfSatisfying(Running.class, s -> assertThat(s.vm().diskLender()).isEmpty());
-        assertThat(stateAfter(reserving, context, new VmInput.Reserved(BETA, BETA_REPLICA.incarnation(), E8)))
+        assertThat(reserving.vm().upToDateServers())
+                .as("both copies are still up to date")
+                .containsExactly(ALPHA, BETA);
+        assertThat(
+                        stateAfter(
+                                reserving,
+                                context,
+                                new VmInput.ReservationRefused(BETA, E8, "not enough memory")))
+                .isInstanceOfSatisfying(
+                        Running.class, s -> assertThat(s.vm().diskLender()).isEmpty());
+        assertThat(
+                        stateAfter(
+                                reserving,
+                                context,
+                                new VmInput.Reserved(BETA, BETA_REPLICA.incarnation(), E8)))
                 .isInstanceOfSatisfying(
                         Syncing.class, s -> assertThat(s.vm().diskLender()).contains(BETA_REPLICA));
-        var bothDrivesDegraded = context(withComponents(upServer(ALPHA, I2, 8192), degradedDrive), withComponents(HEALTHY_BETA, degradedDrive));
-        assertThat(VmStateMachine.decide(mirrored, bothDrivesDegraded, TICK)).isInstanceOf(Ignored.class);
+        var bothDrivesDegraded =
+                context(
+                        withComponents(upServer(ALPHA, I2, 8192), degradedDrive),
+                        withComponents(HEALTHY_BETA, degradedDrive));
+        assertThat(VmStateMachine.decide(mirrored, bothDrivesDegraded, TICK))
+                .isInstanceOf(Ignored.class);
         assertThat(stateAfter(mirrored, ONLY_BETA_HEALTHY, TICK))
                 .as("alpha's drive is healthy")
                 .isNotEqualTo(mirrored);
@@ -233,13 +273,24 @@ class UnhealthyServerTest {
         var secondaryClaim = new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "connection lost");
 
         var betaDiskFailed = context(alpha, withComponents(HEALTHY_BETA, failedDisk));
-        assertThat(VmStateMachine.decide(LOCKSTEP, betaDiskFailed, secondaryClaim)).isInstanceOf(Ignored.class);
+        assertThat(VmStateMachine.decide(LOCKSTEP, betaDiskFailed, secondaryClaim))
+                .isInstanceOf(Ignored.class);
         assertThat(winner(betaDiskFailed, primaryClaim)).isEqualTo(ALPHA_REPLICA);
 
-        assertThat(winner(context(downServer(ALPHA, I2), withComponents(HEALTHY_BETA, failedDisk)), secondaryClaim))
+        assertThat(
+                        winner(
+                                context(
+                                        downServer(ALPHA, I2),
+                                        withComponents(HEALTHY_BETA, failedDisk)),
+                                secondaryClaim))
                 .as("the primary's server is down")
                 .isEqualTo(BETA_REPLICA);
-        assertThat(winner(context(withComponents(alpha, failedDisk), withComponents(HEALTHY_BETA, failedDisk)), secondaryClaim))
+        assertThat(
+                        winner(
+                                context(
+                                        withComponents(alpha, failedDisk),
+                                        withComponents(HEALTHY_BETA, failedDisk)),
+                                secondaryClaim))
                 .as("both disks have failed")
                 .isEqualTo(BETA_REPLICA);
         assertThat(winner(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryClaim))
@@ -261,7 +312,8 @@ class UnhealthyServerTest {
                         s ->
                                 assertThat(s.vm().secondarySearch().refusals())
                                         .singleElement()
-                                        .matches(refusal -> refusal.reason().contains("/srv has failed")));
+                                        .matches(refusal ->
+                                                refusal.reason().contains("/srv has failed")));
     }
 
     @Test
@@ -293,7 +345,10 @@ class UnhealthyServerTest {
      */
     @Test
     void evacuationAcceptsUnhealthyTarget() {
-        var context = context(serverInMaintenance(ALPHA, I2, false), withComponents(HEALTHY_BETA, FAILED_MEMORY));
+        var context =
+                context(
+                        serverInMaintenance(ALPHA, I2, false),
+                        withComponents(HEALTHY_BETA, FAILED_MEMORY));
         assertThat(stateAfter(RUNNING, context, TICK)).isInstanceOf(Pairing.class);
     }
 
@@ -310,7 +365,9 @@ class UnhealthyServerTest {
 
     @Test
     void reportsLeastHealthyComponent() {
-        assertThat(withComponents(HEALTHY_BETA, OVERHEATING, NO_CARRIER).worstUnhealthyComponent(spec(DiskKind.SHARED, "br0")))
+        assertThat(
+                        withComponents(HEALTHY_BETA, OVERHEATING, NO_CARRIER)
+                                .worstUnhealthyComponent(spec(DiskKind.SHARED, "br0")))
                 .contains(NO_CARRIER);
     }
 

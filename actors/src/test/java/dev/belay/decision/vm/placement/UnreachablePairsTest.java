@@ -18,10 +18,11 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.server.ServerStateMachine;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -29,13 +30,12 @@ import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -62,14 +62,17 @@ class UnreachablePairsTest {
     private static final Lockstep PAIR = new Lockstep(VM, PRIMARY, SECONDARY);
     private static final ServerState.Live SERVER =
             new ServerState.Live(
-                    new ServerState.Server(ALPHA, I2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
+                    new ServerState.Server(
+                            ALPHA, I2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
                     Map.of(WEB, new ServerState.Reservation(new Epoch(7), 1024)),
                     FailureHistory.NONE,
                     Optional.empty());
 
     private static VmInput fenceProved(RunRight runRight, FencingProof.Kind kind) {
         return new VmInput.FenceProved(
-                runRight.server(), runRight.incarnation(), new FencingProof(kind, "detail", Instant.EPOCH));
+                runRight.server(),
+                runRight.incarnation(),
+                new FencingProof(kind, "detail", Instant.EPOCH));
     }
 
     private static VmState stateAfter(VmState state, VmInput input) {
@@ -101,11 +104,15 @@ class UnreachablePairsTest {
         assertThat(state)
                 .isInstanceOfSatisfying(
                         FailingOver.class,
-                        failingOver -> assertThat(failingOver.vm().terminatingReplicas()).containsExactly(SECONDARY));
+                        failingOver ->
+                                assertThat(failingOver.vm().terminatingReplicas())
+                                        .containsExactly(SECONDARY));
         assertThat(VmExplanation.of(state, ClusterView.EMPTY))
                 .contains("may still be running", "may run twice");
         assertThat(VmPendingActions.pendingActions(state))
-                .contains(new VmAction.CheckIncarnation(BETA, I1), new VmAction.CheckIncarnation(ALPHA, I2));
+                .contains(
+                        new VmAction.CheckIncarnation(BETA, I1),
+                        new VmAction.CheckIncarnation(ALPHA, I2));
     }
 
     @ParameterizedTest
@@ -113,7 +120,8 @@ class UnreachablePairsTest {
             value = FencingProof.Kind.class,
             names = {"AGENT", "REBOOTED", "CLEANED"})
     void confirmedTerminationOfPrimaryAllowsRestart(FencingProof.Kind kind) {
-        assertThat(stateAfter(bothServersLost(), fenceProved(PRIMARY, kind))).isInstanceOf(Waiting.class);
+        assertThat(stateAfter(bothServersLost(), fenceProved(PRIMARY, kind)))
+                .isInstanceOf(Waiting.class);
     }
 
     @ParameterizedTest
@@ -125,36 +133,51 @@ class UnreachablePairsTest {
         assertThat(actions(state, fenceProved(SECONDARY, kind)))
                 .containsExactly(new VmAction.ScheduleVouchExpiry(SECONDARY));
         state = stateAfter(state, fenceProved(SECONDARY, kind));
-        assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE))).isEqualTo(state);
+        assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE)))
+                .isEqualTo(state);
         state = stateAfter(state, new VmInput.PeerVouchExpired(SECONDARY));
         assertThat(state).isInstanceOf(FailingOver.class);
-        assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE))).isInstanceOf(Waiting.class);
+        assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE)))
+                .isInstanceOf(Waiting.class);
     }
 
     @Test
     void terminationReportAlsoSchedulesVouchExpiry() {
-        assertThat(actions(bothServersLost(), new VmInput.ReplicaGone(SECONDARY, VmInput.Cause.STOPPED, "")))
+        assertThat(
+                        actions(
+                                bothServersLost(),
+                                new VmInput.ReplicaGone(SECONDARY, VmInput.Cause.STOPPED, "")))
                 .containsExactly(new VmAction.ScheduleVouchExpiry(SECONDARY));
     }
 
     @Test
     void leaseExpiryDoesNotAllowRestartDuringTakeover() {
-        VmState solo = new GoingSolo(VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY), SECONDARY, PRIMARY);
+        VmState solo =
+                new GoingSolo(
+                        VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY),
+                        SECONDARY,
+                        PRIMARY);
         solo = stateAfter(solo, new VmInput.ServerLost(ALPHA, I2, List.of()));
         solo = stateAfter(solo, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
         assertThat(((GoingSolo) solo).vm().terminatingReplicas()).containsExactly(PRIMARY);
         var state = stateAfter(solo, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
         assertThat(state).isInstanceOf(FailingOver.class);
-        assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE))).isEqualTo(state);
+        assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE)))
+                .isEqualTo(state);
     }
 
     @Test
     void leaseExpiryAllowsRestartAfterTakeover() {
-        VmState solo = new GoingSolo(VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY), SECONDARY, PRIMARY);
+        VmState solo =
+                new GoingSolo(
+                        VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY),
+                        SECONDARY,
+                        PRIMARY);
         solo = stateAfter(solo, new VmInput.SoloDone(SECONDARY, PRIMARY, List.of()));
         solo = stateAfter(solo, new VmInput.ServerLost(ALPHA, I2, List.of()));
         assertThat(((VmState.Present) solo).vm().terminatingReplicas()).isEmpty();
-        assertThat(stateAfter(solo, fenceProved(SECONDARY, FencingProof.Kind.LEASE))).isInstanceOf(Waiting.class);
+        assertThat(stateAfter(solo, fenceProved(SECONDARY, FencingProof.Kind.LEASE)))
+                .isInstanceOf(Waiting.class);
     }
 
     @Test
@@ -165,8 +188,8 @@ class UnreachablePairsTest {
                         new VmAction.CheckRunningInLockstep(SECONDARY, PRIMARY));
     }
 
-
-    private static boolean hostsOnlyUnreachablePairs(VmState vm, Predicate<RunRight> isUnreachable) {
+    private static boolean hostsOnlyUnreachablePairs(
+            VmState vm, Predicate<RunRight> isUnreachable) {
         return UnreachablePairs.hostsOnlyUnreachablePairs(SERVER, _ -> vm, isUnreachable);
     }
 
@@ -174,12 +197,18 @@ class UnreachablePairsTest {
     void detectsServerThatHostsOnlyUnreachablePairs() {
         assertThat(hostsOnlyUnreachablePairs(PAIR, SECONDARY::equals)).isTrue();
         assertThat(hostsOnlyUnreachablePairs(PAIR, _ -> false)).isFalse();
-        assertThat(hostsOnlyUnreachablePairs(new VmState.Running(VM, PRIMARY), _ -> true)).isFalse();
-        assertThat(hostsOnlyUnreachablePairs(new GoingSolo(VM, PRIMARY, SECONDARY), _ -> true)).isFalse();
+        assertThat(hostsOnlyUnreachablePairs(new VmState.Running(VM, PRIMARY), _ -> true))
+                .isFalse();
+        assertThat(hostsOnlyUnreachablePairs(new GoingSolo(VM, PRIMARY, SECONDARY), _ -> true))
+                .isFalse();
         var staleRunRight = new RunRight(WEB, new Epoch(7), ALPHA, I1);
-        assertThat(hostsOnlyUnreachablePairs(new Lockstep(VM, staleRunRight, SECONDARY), _ -> true)).isFalse();
-        var emptyServer = new ServerState.Live(SERVER.server(), Map.of(), FailureHistory.NONE, Optional.empty());
-        assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(emptyServer, _ -> PAIR, _ -> true)).isFalse();
+        assertThat(hostsOnlyUnreachablePairs(new Lockstep(VM, staleRunRight, SECONDARY), _ -> true))
+                .isFalse();
+        var emptyServer =
+                new ServerState.Live(
+                        SERVER.server(), Map.of(), FailureHistory.NONE, Optional.empty());
+        assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(emptyServer, _ -> PAIR, _ -> true))
+                .isFalse();
     }
 
     /**
@@ -191,7 +220,9 @@ class UnreachablePairsTest {
         var db = new VmName("db");
         var dbOnAlpha = new RunRight(db, new Epoch(4), ALPHA, I2);
         var dbOnGamma = new RunRight(db, new Epoch(3), GAMMA, I1);
-        var mirrored = new VmState.Running(VM.with(ProtectionLevel.RESTART).withMirror(dbOnAlpha), dbOnGamma);
+        var mirrored =
+                new VmState.Running(
+                        VM.with(ProtectionLevel.RESTART).withMirror(dbOnAlpha), dbOnGamma);
         var reservation = new ServerState.Reservation(new Epoch(7), 1024);
         var serverWithBothVms =
                 new ServerState.Live(
@@ -199,11 +230,23 @@ class UnreachablePairsTest {
                         Map.of(WEB, reservation, db, new ServerState.Reservation(new Epoch(4), 0)),
                         FailureHistory.NONE,
                         Optional.empty());
-        assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(serverWithBothVms, vm -> vm.equals(db) ? mirrored : PAIR, SECONDARY::equals))
+        assertThat(
+                        UnreachablePairs.hostsOnlyUnreachablePairs(
+                                serverWithBothVms,
+                                vm -> vm.equals(db) ? mirrored : PAIR,
+                                SECONDARY::equals))
                 .isTrue();
-        assertThat(hostsOnlyUnreachablePairs(mirrored, _ -> true)).as("the server hosts only a mirror").isFalse();
-        var runningOnAlpha = new VmState.Running(VM.with(ProtectionLevel.RESTART).withMirror(dbOnGamma), dbOnAlpha);
-        assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(serverWithBothVms, vm -> vm.equals(db) ? runningOnAlpha : PAIR, SECONDARY::equals))
+        assertThat(hostsOnlyUnreachablePairs(mirrored, _ -> true))
+                .as("the server hosts only a mirror")
+                .isFalse();
+        var runningOnAlpha =
+                new VmState.Running(
+                        VM.with(ProtectionLevel.RESTART).withMirror(dbOnGamma), dbOnAlpha);
+        assertThat(
+                        UnreachablePairs.hostsOnlyUnreachablePairs(
+                                serverWithBothVms,
+                                vm -> vm.equals(db) ? runningOnAlpha : PAIR,
+                                SECONDARY::equals))
                 .as("a VM that can restart from its mirror justifies fencing")
                 .isFalse();
     }
@@ -213,13 +256,17 @@ class UnreachablePairsTest {
         assertThat(UnreachablePairs.hasPairMemberOn(PAIR, ALPHA)).isTrue();
         assertThat(UnreachablePairs.hasPairMemberOn(PAIR, BETA)).isTrue();
         assertThat(UnreachablePairs.hasPairMemberOn(PAIR, new ServerName("gamma"))).isFalse();
-        assertThat(UnreachablePairs.hasPairMemberOn(new VmState.Running(VM, PRIMARY), PRIMARY.server())).isFalse();
+        assertThat(
+                        UnreachablePairs.hasPairMemberOn(
+                                new VmState.Running(VM, PRIMARY), PRIMARY.server()))
+                .isFalse();
     }
 
     @Test
     void defersFencingUntilOperatorConfirmsPowerOff() {
         var serverLost =
-                new ServerInput.Lost(I2, List.of(), 1, 4, true, true, ServerInput.FencingMode.AT_ONCE, 1);
+                new ServerInput.Lost(
+                        I2, List.of(), 1, 4, true, true, ServerInput.FencingMode.AT_ONCE, 1);
         assertThat(ServerStateMachine.decide(ALPHA, SERVER, Instant.EPOCH, serverLost))
                 .isInstanceOf(Ignored.class);
         var confirmOff = new ServerInput.ConfirmOff(I2, false);
@@ -234,9 +281,16 @@ class UnreachablePairsTest {
 
     @Test
     void explanationMentionsUnreachablePair() {
-        assertThat(VmExplanation.of(PAIR, new ClusterView(List.of(unreachableServer(ALPHA, I2), unreachableServer(BETA, I1)))))
+        assertThat(
+                        VmExplanation.of(
+                                PAIR,
+                                new ClusterView(
+                                        List.of(
+                                                unreachableServer(ALPHA, I2),
+                                                unreachableServer(BETA, I1)))))
                 .contains("pair is unreachable", "confirm-off");
-        assertThat(VmExplanation.of(PAIR, Samples.BOTH_UP.view())).doesNotContain("pair is unreachable");
+        assertThat(VmExplanation.of(PAIR, Samples.BOTH_UP.view()))
+                .doesNotContain("pair is unreachable");
         assertThat(VM.upToDateServers()).isEqualTo(Set.of(ALPHA, BETA));
     }
 

@@ -11,10 +11,11 @@ import java.util.UUID;
 public sealed interface Command {
     /**
      * Atomically stores events of one entity.
+     *
      * @param writer identifies the writing entity instance, for diagnostics
      * @param inHistory whether the events also appear in the history, the ordered list of all
-     * entities' events. The flag is part of the command so that voters running different versions
-     * store the same history.
+     *     entities' events. The flag is part of the command so that voters running different
+     *     versions store the same history.
      */
     record Append(
             String persistenceId,
@@ -38,8 +39,9 @@ public sealed interface Command {
 
     /**
      * Requests permission to found a new Pekko cluster.
+     *
      * @param requireAllVoters whether all voters, rather than a majority, must have restarted since
-     * the last cluster was founded
+     *     the last cluster was founded
      */
     record FoundCluster(String node, UUID runId, boolean requireAllVoters) implements Command {}
 

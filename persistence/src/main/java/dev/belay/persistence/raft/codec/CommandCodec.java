@@ -3,9 +3,9 @@ package dev.belay.persistence.raft.codec;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.JournalGuard.Admits;
-import dev.belay.model.JournalGuard.Suspects;
 import dev.belay.model.JournalGuard.Fences;
 import dev.belay.model.JournalGuard.Grants;
+import dev.belay.model.JournalGuard.Suspects;
 import dev.belay.model.JournalGuard.Trusts;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
@@ -51,10 +51,12 @@ public final class CommandCodec {
                     out.u8(SAVE_SNAPSHOT).text(id).i64(sequenceNr).i64(timestamp).bytes(bytes);
             case Command.DeleteSnapshots(var id, var range) ->
                     write(out.u8(DELETE_SNAPSHOTS).text(id), range);
-            case Command.RecordBoot(var node, var runId) -> out.u8(RECORD_BOOT).text(node).uuid(runId);
+            case Command.RecordBoot(var node, var runId) ->
+                    out.u8(RECORD_BOOT).text(node).uuid(runId);
             case Command.FoundCluster(var node, var runId, var requireAllVoters) ->
                     out.u8(FOUND_CLUSTER).text(node).uuid(runId).bool(requireAllVoters);
-            case Command.RecordJoin(var node, var runId) -> out.u8(RECORD_JOIN).text(node).uuid(runId);
+            case Command.RecordJoin(var node, var runId) ->
+                    out.u8(RECORD_JOIN).text(node).uuid(runId);
             case Command.RegisterVoter(var voter) -> out.u8(REGISTER_VOTER).text(voter);
             case Command.ReadmitVoter(var voter) -> out.u8(READMIT_VOTER).text(voter);
             case Command.UpgradeVersion(var version) -> out.u8(UPGRADE_VERSION).i32(version);

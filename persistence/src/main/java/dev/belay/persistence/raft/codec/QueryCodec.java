@@ -49,7 +49,8 @@ public final class QueryCodec {
                     case EVENTS ->
                             new Query.Events(in.text(), in.i64(), in.i64(), in.i32(), in.i32());
                     case HIGHEST_SEQUENCE_NR -> new Query.HighestSequenceNr(in.text());
-                    case LOAD_SNAPSHOT -> new Query.LoadSnapshot(in.text(), CommandCodec.readRange(in));
+                    case LOAD_SNAPSHOT ->
+                            new Query.LoadSnapshot(in.text(), CommandCodec.readRange(in));
                     case RENEW_LEASE -> new Query.RenewLease(in.text(), in.i64());
                     case HISTORY -> new Query.History(in.i64(), in.i32(), in.i32());
                     case STATUS -> new Query.Status();

@@ -62,7 +62,8 @@ final class EventTable {
         long previousSequenceNr = 0;
         for (var event : append.events()) {
             if (event.sequenceNr() <= previousSequenceNr) {
-                return Optional.of(new JournalReply.Malformed("Expected rising sequence numbers from 1"));
+                return Optional.of(
+                        new JournalReply.Malformed("Expected rising sequence numbers from 1"));
             }
             previousSequenceNr = event.sequenceNr();
         }
@@ -119,7 +120,8 @@ final class EventTable {
             }
             key = events.higherKey(key);
         }
-        store.map(Table.ENTITIES).put(persistenceId, new Entity(entity.highestSequenceNr(), to).toBytes());
+        store.map(Table.ENTITIES)
+                .put(persistenceId, new Entity(entity.highestSequenceNr(), to).toBytes());
     }
 
     List<StoredEvent> read(Query.Events query) {
@@ -131,7 +133,9 @@ final class EventTable {
         var lastKey = Table.key(query.persistenceId(), query.to());
         var cursor = events.cursor(Table.key(query.persistenceId(), Math.max(0, query.from())));
         int totalBytes = 0;
-        while (results.size() < query.maxEvents() && totalBytes < query.maxBytes() && cursor.hasNext()) {
+        while (results.size() < query.maxEvents()
+                && totalBytes < query.maxBytes()
+                && cursor.hasNext()) {
             var key = cursor.next();
             if (key.compareTo(lastKey) > 0) {
                 break;
@@ -153,7 +157,9 @@ final class EventTable {
         var results = new ArrayList<HistoryEntry>();
         var cursor = store.map(Table.ORDER).cursor(Table.key(Math.max(0, query.from())));
         int totalBytes = 0;
-        while (results.size() < query.maxEvents() && totalBytes < query.maxBytes() && cursor.hasNext()) {
+        while (results.size() < query.maxEvents()
+                && totalBytes < query.maxBytes()
+                && cursor.hasNext()) {
             long offset = Table.parseKey(cursor.next());
             var in = new WireReader(cursor.getValue());
             var persistenceId = in.text();

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft.store;
 
 import dev.belay.persistence.raft.codec.WireReader;
-import dev.belay.persistence.raft.codec.WireWriter;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -32,16 +32,19 @@ final class FormationTable {
 
     /**
      * A node's latest process.
+     *
      * @param runId identifies the process
      * @param generation the cluster generation when the process entered its current phase
      */
-    private record NodeProcess(UUID runId, Phase phase, long generation, List<UUID> earlierRunIds) {}
+    private record NodeProcess(
+            UUID runId, Phase phase, long generation, List<UUID> earlierRunIds) {}
 
     private final JournalStore store;
     private final Supplier<Collection<String>> voters;
 
     /**
      * Creates the table.
+     *
      * @param voters supplies the names of the voting nodes as of the last applied entry
      */
     FormationTable(JournalStore store, Supplier<Collection<String>> voters) {
@@ -57,7 +60,8 @@ final class FormationTable {
         var latestProcess = findProcess(node);
         // Ignore duplicates, including delayed retries from an earlier process.
         if (latestProcess.isPresent()
-                && (latestProcess.get().runId().equals(runId) || latestProcess.get().earlierRunIds().contains(runId))) {
+                && (latestProcess.get().runId().equals(runId)
+                        || latestProcess.get().earlierRunIds().contains(runId))) {
             return;
         }
         var earlierRunIds = latestProcess.map(FormationTable::recentRunIds).orElse(List.of());
@@ -88,24 +92,33 @@ final class FormationTable {
         };
     }
 
-    private JournalReply grantIfEnoughBooted(String node, NodeProcess process, boolean requireAllVoters) {
+    private JournalReply grantIfEnoughBooted(
+            String node, NodeProcess process, boolean requireAllVoters) {
         var currentVoters = voters.get();
         long bootedCount = currentVoters.stream().filter(this::hasBootedSinceFounding).count();
         int requiredCount = requireAllVoters ? currentVoters.size() : currentVoters.size() / 2 + 1;
         if (bootedCount < requiredCount) {
             return new JournalReply.FoundingRefused(
                     "%d of %d voters booted since cluster generation %d was founded, %d are needed"
-                            .formatted(bootedCount, currentVoters.size(), generation(), requiredCount));
+                            .formatted(
+                                    bootedCount,
+                                    currentVoters.size(),
+                                    generation(),
+                                    requiredCount));
         }
         long nextGeneration = generation() + 1;
         store.setCounter(GENERATION_KEY, nextGeneration);
-        put(node, new NodeProcess(process.runId(), Phase.FOUNDED, nextGeneration, process.earlierRunIds()));
+        put(
+                node,
+                new NodeProcess(
+                        process.runId(), Phase.FOUNDED, nextGeneration, process.earlierRunIds()));
         return new JournalReply.FoundingGranted(nextGeneration);
     }
 
     private boolean hasBootedSinceFounding(String voter) {
         return findProcess(voter)
-                .filter(process -> process.phase() == Phase.BOOTED && process.generation() == generation())
+                .filter(process ->
+                        process.phase() == Phase.BOOTED && process.generation() == generation())
                 .isPresent();
     }
 
@@ -113,7 +126,13 @@ final class FormationTable {
         findProcess(node)
                 .filter(process -> process.runId().equals(runId))
                 .ifPresent(process ->
-                        put(node, new NodeProcess(runId, Phase.JOINED, generation(), process.earlierRunIds())));
+                        put(
+                                node,
+                                new NodeProcess(
+                                        runId,
+                                        Phase.JOINED,
+                                        generation(),
+                                        process.earlierRunIds())));
     }
 
     private Optional<NodeProcess> findProcess(String node) {
@@ -122,7 +141,8 @@ final class FormationTable {
             return Optional.empty();
         }
         var in = new WireReader(row);
-        return Optional.of(new NodeProcess(in.uuid(), decodePhase(in.u8()), in.i64(), in.list(16, in::uuid)));
+        return Optional.of(
+                new NodeProcess(in.uuid(), decodePhase(in.u8()), in.i64(), in.list(16, in::uuid)));
     }
 
     private void put(String node, NodeProcess process) {

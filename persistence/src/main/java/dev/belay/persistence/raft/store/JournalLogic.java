@@ -22,6 +22,7 @@ public final class JournalLogic {
 
     /**
      * Creates the logic for a store.
+     *
      * @param configuredVoters the voter names to use until {@link #setVoters} records a membership
      */
     public JournalLogic(JournalStore store, Collection<String> configuredVoters) {
@@ -33,9 +34,10 @@ public final class JournalLogic {
                 new FormationTable(
                         store,
                         () ->
-                                voterTable.voters()
-                                        .<Collection<String>>map(
-                                                ids -> ids.stream().map(VoterIds::nodeName).toList())
+                                voterTable
+                                        .voters()
+                                        .<Collection<String>>map(ids ->
+                                                ids.stream().map(VoterIds::nodeName).toList())
                                         .orElse(configuredVoters));
         requests = new RequestTable(store);
         versionTable = new VersionTable(store);
@@ -43,8 +45,9 @@ public final class JournalLogic {
 
     /**
      * Applies the entry at the given Raft index, and returns the encoded reply.
+     *
      * @throws UnknownCommandException if this build cannot decode the command; the store is then
-     * unchanged
+     *     unchanged
      */
     public byte[] apply(long index, byte[] command) {
         CommandCodec.Request request;
@@ -78,7 +81,8 @@ public final class JournalLogic {
                 formation.recordBoot(node, runId);
                 yield new JournalReply.Done();
             }
-            case Command.FoundCluster(var node, var runId, var requireAllVoters) -> formation.requestFounding(node, runId, requireAllVoters);
+            case Command.FoundCluster(var node, var runId, var requireAllVoters) ->
+                    formation.requestFounding(node, runId, requireAllVoters);
             case Command.RecordJoin(var node, var runId) -> {
                 formation.recordJoin(node, runId);
                 yield new JournalReply.Done();
@@ -131,12 +135,14 @@ public final class JournalLogic {
     public JournalReply query(Query query) {
         return switch (query) {
             case Query.Events read -> new JournalReply.Events(events.read(read));
-            case Query.HighestSequenceNr(var id) -> new JournalReply.HighestSequenceNr(events.highestSequenceNr(id));
+            case Query.HighestSequenceNr(var id) ->
+                    new JournalReply.HighestSequenceNr(events.highestSequenceNr(id));
             case Query.LoadSnapshot load -> snapshots.load(load);
             case Query.RenewLease(var server, var incarnation) ->
                     new JournalReply.Lease(servers.renew(server, incarnation));
             case Query.History history -> new JournalReply.History(events.history(history));
-            case Query.VoterRegistration(var voter) -> new JournalReply.VoterRegistration(voterTable.registration(voter));
+            case Query.VoterRegistration(var voter) ->
+                    new JournalReply.VoterRegistration(voterTable.registration(voter));
             case Query.Status() ->
                     new JournalReply.Status(
                             events.newestOffset(), formation.generation(), versionTable.version());

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft.store;
 
+import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.StoredEvent;
-import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import java.util.List;
 
 /**
@@ -37,6 +37,7 @@ public sealed interface JournalReply {
 
     /**
      * The journal's overall state.
+     *
      * @param newestOffset the offset of the newest event across all entities
      * @param generation a counter that increases whenever a new Pekko cluster is formed
      * @param version the cluster version

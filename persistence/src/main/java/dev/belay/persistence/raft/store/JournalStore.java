@@ -47,6 +47,7 @@ public final class JournalStore implements AutoCloseable {
 
     /**
      * Opens or creates a store.
+     *
      * @throws MVStoreException if the file is damaged
      */
     public static JournalStore open(Path file) throws IOException {

@@ -1,12 +1,12 @@
 package dev.belay.persistence.raft.store;
 
+import dev.belay.cluster.lease.LeaseAuthority.Verdict;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.StoredEvent;
 import dev.belay.persistence.raft.codec.WireReader;
-import dev.belay.persistence.raft.codec.WireWriter;
-import dev.belay.cluster.version.ClusterVersion;
-import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.List;
 
 /**
@@ -44,15 +44,18 @@ public final class ReplyCodec {
         var out = new WireWriter();
         switch (reply) {
             case JournalReply.Done() -> out.u8(DONE);
-            case JournalReply.Conflict(var highestSequenceNr) -> out.u8(CONFLICT).i64(highestSequenceNr);
+            case JournalReply.Conflict(var highestSequenceNr) ->
+                    out.u8(CONFLICT).i64(highestSequenceNr);
             case JournalReply.GuardRefused(var reason) -> out.u8(GUARD_REFUSED).text(reason);
-            case JournalReply.FoundingGranted(var generation) -> out.u8(FOUNDING_GRANTED).i64(generation);
+            case JournalReply.FoundingGranted(var generation) ->
+                    out.u8(FOUNDING_GRANTED).i64(generation);
             case JournalReply.FoundingRefused(var reason) -> out.u8(FOUNDING_REFUSED).text(reason);
             case JournalReply.Events(var events) -> {
                 out.u8(EVENTS).i32(events.size());
                 events.forEach(event -> write(out, event));
             }
-            case JournalReply.HighestSequenceNr(var sequenceNr) -> out.u8(HIGHEST_SEQUENCE_NR).i64(sequenceNr);
+            case JournalReply.HighestSequenceNr(var sequenceNr) ->
+                    out.u8(HIGHEST_SEQUENCE_NR).i64(sequenceNr);
             case JournalReply.Snapshot(var sequenceNr, var timestamp, var bytes) ->
                     out.u8(SNAPSHOT).i64(sequenceNr).i64(timestamp).bytes(bytes);
             case JournalReply.NoSnapshot() -> out.u8(NO_SNAPSHOT);
@@ -64,12 +67,15 @@ public final class ReplyCodec {
             }
             case JournalReply.Status(var newestOffset, var generation, var version) -> {
                 boolean isFirstVersion = version == ClusterVersion.FIRST;
-                out.u8(isFirstVersion ? STATUS : VERSIONED_STATUS).i64(newestOffset).i64(generation);
+                out.u8(isFirstVersion ? STATUS : VERSIONED_STATUS)
+                        .i64(newestOffset)
+                        .i64(generation);
                 if (!isFirstVersion) {
                     out.i32(version);
                 }
             }
-            case JournalReply.VoterRegistration(var registration) -> registration.write(out.u8(VOTER_REGISTRATION));
+            case JournalReply.VoterRegistration(var registration) ->
+                    registration.write(out.u8(VOTER_REGISTRATION));
             case JournalReply.Malformed(var reason) -> out.u8(MALFORMED).text(reason);
         }
         return out.toBytes();
@@ -101,9 +107,11 @@ public final class ReplyCodec {
                                             () ->
                                                     new HistoryEntry(
                                                             in.i64(), in.text(), readEvent(in))));
-                    case STATUS -> new JournalReply.Status(in.i64(), in.i64(), ClusterVersion.FIRST);
+                    case STATUS ->
+                            new JournalReply.Status(in.i64(), in.i64(), ClusterVersion.FIRST);
                     case VERSIONED_STATUS -> new JournalReply.Status(in.i64(), in.i64(), in.i32());
-                    case VOTER_REGISTRATION -> new JournalReply.VoterRegistration(VoterTable.Registration.read(in));
+                    case VOTER_REGISTRATION ->
+                            new JournalReply.VoterRegistration(VoterTable.Registration.read(in));
                     case MALFORMED -> new JournalReply.Malformed(in.text());
                     default -> throw new MalformedException("Unknown reply type " + code);
                 };

@@ -1,15 +1,15 @@
 package dev.belay.persistence.raft.store;
 
-import dev.belay.persistence.raft.codec.WireReader;
-import dev.belay.persistence.raft.codec.WireWriter;
 import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.JournalGuard.Admits;
-import dev.belay.model.JournalGuard.Suspects;
 import dev.belay.model.JournalGuard.Fences;
 import dev.belay.model.JournalGuard.Grants;
+import dev.belay.model.JournalGuard.Suspects;
 import dev.belay.model.JournalGuard.Trusts;
+import dev.belay.persistence.raft.codec.WireReader;
+import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -68,7 +68,8 @@ final class ServerTable {
             var server = decode(row);
             var refusal = findRefusal(guard, server);
             if (refusal.isPresent()) {
-                return new Outcome.Refused(guard.wireText() + " does not hold: " + name + refusal.get());
+                return new Outcome.Refused(
+                        guard.wireText() + " does not hold: " + name + refusal.get());
             }
             changes.put(name, toBytes(applyGuard(guard, server)));
         }
@@ -92,7 +93,8 @@ final class ServerTable {
             case Trusts(var _, var incarnation) -> refusalIfNotCurrent(server, incarnation);
             case Admits(var _, var incarnation) when server.isFenced(incarnation.value()) ->
                     Optional.of(" is fenced up to #" + server.fencedUpTo());
-            case Admits(var _, var incarnation) when incarnation.value() <= server.admittedIncarnation() ->
+            case Admits(var _, var incarnation)
+                    when incarnation.value() <= server.admittedIncarnation() ->
                     Optional.of(describeAdmitted(server));
             case Admits _ -> Optional.empty();
             case Fences _ -> Optional.empty();
@@ -118,21 +120,24 @@ final class ServerTable {
         return switch (guard) {
             case Grants _ -> server;
             case Admits(var _, var incarnation) ->
-                    new Server(incarnation.value(), server.fencedUpTo(), server.suspectIncarnation());
+                    new Server(
+                            incarnation.value(), server.fencedUpTo(), server.suspectIncarnation());
             case Fences(var _, var incarnation) ->
                     new Server(
                             server.admittedIncarnation(),
                             Math.max(server.fencedUpTo(), incarnation.value()),
                             server.suspectIncarnation());
             case Suspects(var _, var incarnation) ->
-                    new Server(server.admittedIncarnation(), server.fencedUpTo(), incarnation.value());
+                    new Server(
+                            server.admittedIncarnation(), server.fencedUpTo(), incarnation.value());
             case Trusts _ -> new Server(server.admittedIncarnation(), server.fencedUpTo(), 0);
         };
     }
 
     private static byte[] toBytes(Server server) {
         var row = new WireWriter().i64(server.admittedIncarnation()).i64(server.fencedUpTo());
-        return (server.suspectIncarnation() == 0 ? row : row.i64(server.suspectIncarnation())).toBytes();
+        return (server.suspectIncarnation() == 0 ? row : row.i64(server.suspectIncarnation()))
+                .toBytes();
     }
 
     Verdict renew(String name, long incarnation) {

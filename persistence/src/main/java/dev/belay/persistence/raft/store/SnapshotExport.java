@@ -37,7 +37,8 @@ public final class SnapshotExport implements AutoCloseable {
     private TimeMark nextAttemptNanos = TimeMark.now();
     private @Nullable SingleFileSnapshotInfo finishedSnapshot;
 
-    public SnapshotExport(SimpleStateMachineStorage snapshots, Consumer<MVStoreException> onCorruption) {
+    public SnapshotExport(
+            SimpleStateMachineStorage snapshots, Consumer<MVStoreException> onCorruption) {
         this.snapshots = snapshots;
         this.onCorruption = onCorruption;
     }
@@ -78,11 +79,13 @@ public final class SnapshotExport implements AutoCloseable {
             running = false;
             // Back off after a failure, because retrying after every entry is pointless on a full
             // disk.
-            nextAttemptNanos = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY_NANOS);
+            nextAttemptNanos =
+                    TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY_NANOS);
         }
     }
 
-    private SingleFileSnapshotInfo write(JournalStore.View view, TermIndex termIndex) throws IOException {
+    private SingleFileSnapshotInfo write(JournalStore.View view, TermIndex termIndex)
+            throws IOException {
         var target = snapshots.getSnapshotFile(termIndex.getTerm(), termIndex.getIndex());
         var partialFile = Path.of(target.getPath() + PARTIAL_SUFFIX);
         deletePartialFiles(partialFile.resolveSibling("."));

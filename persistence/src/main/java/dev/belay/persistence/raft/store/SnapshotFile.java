@@ -58,7 +58,10 @@ public final class SnapshotFile {
             target.sync();
         }
         Files.move(
-                newStore, store, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+                newStore,
+                store,
+                StandardCopyOption.ATOMIC_MOVE,
+                StandardCopyOption.REPLACE_EXISTING);
     }
 
     private static void read(DataInputStream in, JournalStore target) throws IOException {

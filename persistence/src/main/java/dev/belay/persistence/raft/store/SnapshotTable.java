@@ -18,12 +18,16 @@ final class SnapshotTable {
 
     JournalReply save(Command.SaveSnapshot save) {
         if (save.sequenceNr() < 0 || save.persistenceId().indexOf('\0') >= 0) {
-            return new JournalReply.Malformed("Expected a sequence number from 0, and an id without NUL");
+            return new JournalReply.Malformed(
+                    "Expected a sequence number from 0, and an id without NUL");
         }
         store.map(Table.SNAPSHOTS)
                 .put(
                         Table.key(save.persistenceId(), save.sequenceNr()),
-                        new WireWriter().i64(save.timestamp()).remainingBytes(save.bytes()).toBytes());
+                        new WireWriter()
+                                .i64(save.timestamp())
+                                .remainingBytes(save.bytes())
+                                .toBytes());
         return new JournalReply.Done();
     }
 
@@ -45,7 +49,8 @@ final class SnapshotTable {
         while (key != null && isAtOrAboveMinKey(key, load.persistenceId(), load.range())) {
             if (matches(key, load.range())) {
                 var in = row(key);
-                return new JournalReply.Snapshot(Table.sequenceNr(key), in.i64(), in.remainingBytes());
+                return new JournalReply.Snapshot(
+                        Table.sequenceNr(key), in.i64(), in.remainingBytes());
             }
             key = map.lowerKey(key);
         }
@@ -57,7 +62,8 @@ final class SnapshotTable {
                 .floorKey(Table.key(persistenceId, Math.max(0, range.maxSequenceNr())));
     }
 
-    private static boolean isAtOrAboveMinKey(String key, String persistenceId, SnapshotRange range) {
+    private static boolean isAtOrAboveMinKey(
+            String key, String persistenceId, SnapshotRange range) {
         return key.compareTo(Table.key(persistenceId, Math.max(0, range.minSequenceNr()))) >= 0;
     }
 

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft.store;
 
 import dev.belay.persistence.raft.codec.WireReader;
-import dev.belay.persistence.raft.codec.WireWriter;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -23,8 +23,9 @@ public final class VoterTable {
 
     /**
      * A voter's row in this table.
+     *
      * @param revision increases with every change, so that the newer of two versions of the row can
-     * be identified
+     *     be identified
      */
     public record Registration(Participation participation, long revision) {
         public static final Registration UNREGISTERED = new Registration(Participation.NONE, 0);

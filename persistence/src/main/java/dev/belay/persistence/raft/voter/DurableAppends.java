@@ -65,6 +65,7 @@ final class DurableAppends {
      * Starts an append, blocking until all earlier appends are in the log. The result completes
      * once this append and all earlier appends are on disk, or fails if the term has changed by
      * then. There is no timeout, because the leader accepts late replies.
+     *
      * @param term the leader's term
      */
     CompletableFuture<AppendEntriesReplyProto> append(long term, Append append) throws IOException {
@@ -75,8 +76,10 @@ final class DurableAppends {
         try {
             var previousAppends = allAppendsDone;
             var ratisReply = append.begin();
-            allAppendsDone = CompletableFuture.allOf(previousAppends, ratisReply).handle((_, _) -> true);
-            ratisReply.thenCombine(previousAppends, (reply, _) -> reply)
+            allAppendsDone =
+                    CompletableFuture.allOf(previousAppends, ratisReply).handle((_, _) -> true);
+            ratisReply
+                    .thenCombine(previousAppends, (reply, _) -> reply)
                     .thenApplyAsync(reply -> awaitDurable(term, reply), executor)
                     .whenComplete((reply, failure) -> {
                         if (failure != null) {

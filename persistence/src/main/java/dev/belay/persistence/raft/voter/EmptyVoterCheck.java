@@ -1,13 +1,13 @@
 package dev.belay.persistence.raft.voter;
 
+import dev.belay.os.TimeMark;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.codec.QueryCodec;
+import dev.belay.persistence.raft.codec.WireReader.MalformedException;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
-import dev.belay.os.TimeMark;
 import dev.belay.persistence.raft.store.VoterTable.Participation;
 import dev.belay.persistence.raft.store.VoterTable.Registration;
-import dev.belay.persistence.raft.codec.WireReader.MalformedException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
@@ -96,6 +96,7 @@ public final class EmptyVoterCheck {
 
     /**
      * Returns the voter's previous participation, or empty if the reports are inconclusive.
+     *
      * @param reports at most one report per peer
      * @param timedOut whether the timeout for missing reports has expired
      */
@@ -120,7 +121,9 @@ public final class EmptyVoterCheck {
 
     private static long count(Collection<PeerReport> reports, Completeness... levels) {
         var acceptedLevels = List.of(levels);
-        return reports.stream().filter(report -> acceptedLevels.contains(report.completeness())).count();
+        return reports.stream()
+                .filter(report -> acceptedLevels.contains(report.completeness()))
+                .count();
     }
 
     private static boolean isSafeToGuess(
@@ -143,7 +146,10 @@ public final class EmptyVoterCheck {
                         reports.put(peer, response);
                     } else if (isNoJournalError(failure)) {
                         // The peer also has an empty directory and is running the same check.
-                        reports.put(peer, new PeerReport(Registration.UNREGISTERED, Completeness.NOTHING_STORED));
+                        reports.put(
+                                peer,
+                                new PeerReport(
+                                        Registration.UNREGISTERED, Completeness.NOTHING_STORED));
                     }
                     if (!result.isDone()) {
                         client.schedule(POLL_INTERVAL, () -> query(peer));
@@ -152,7 +158,8 @@ public final class EmptyVoterCheck {
     }
 
     private PeerReport toReport(RaftPeerId peer, VoterResponse.LogState response) {
-        if (!(ReplyCodec.decode(response.reply()) instanceof JournalReply.VoterRegistration(var registration))) {
+        if (!(ReplyCodec.decode(response.reply())
+                instanceof JournalReply.VoterRegistration(var registration))) {
             throw new MalformedException("Unexpected response to a participation query");
         }
         long lastLogIndex = minLastLogIndexes.merge(peer, response.lastLogIndex(), Math::min);

@@ -137,7 +137,8 @@ public final class JournalClient implements AutoCloseable {
         var read = new QuorumRead(this, query, settings.requestTimeout());
         pendingReads.add(read);
         read.start();
-        return read.configuration().whenCompleteAsync((_, _) -> pendingReads.remove(read), executor);
+        return read.configuration()
+                .whenCompleteAsync((_, _) -> pendingReads.remove(read), executor);
     }
 
     private CompletableFuture<byte[]> startWrite(byte[] request) {
@@ -162,6 +163,7 @@ public final class JournalClient implements AutoCloseable {
 
     /**
      * Returns the voter to try next.
+     *
      * @param failedVoter the voter whose attempt has just failed, or null for the first attempt
      */
     RaftPeerId chooseTarget(@Nullable RaftPeerId failedVoter) {
@@ -192,14 +194,17 @@ public final class JournalClient implements AutoCloseable {
      */
     RaftPeerId chooseTargetAfterRefusal(RaftPeerId refusingVoter) {
         var currentLeader = knownLeader();
-        return localVoter.isPresent() && currentLeader != null ? currentLeader : chooseTarget(refusingVoter);
+        return localVoter.isPresent() && currentLeader != null
+                ? currentLeader
+                : chooseTarget(refusingVoter);
     }
 
     /**
      * One voter's response to a read.
+     *
      * @param term the latest term that the voter has seen
      * @param leaderTerm the term in which the voter responded as leader, or 0 if it was not the
-     * leader
+     *     leader
      * @param configuration the Raft configuration at that time; valid only for a leader
      * @param reply the query result; valid only for a leader
      */
@@ -211,20 +216,27 @@ public final class JournalClient implements AutoCloseable {
         return requestRead(voter, ReadWithVotersCodec.encodeRequest(query))
                 .thenCompose(read -> {
                     if (read.leaderTerm() == 0) {
-                        return CompletableFuture.completedFuture(readResult(read, configuredVoters));
+                        return CompletableFuture.completedFuture(
+                                readResult(read, configuredVoters));
                     }
                     var decoded = ReadWithVotersCodec.decodeResponse(read.reply());
                     if (decoded.voters().isEmpty()) {
-                        return requestRead(voter, query).thenApply(plainRead -> readResult(plainRead, configuredVoters));
+                        return requestRead(voter, query)
+                                .thenApply(plainRead -> readResult(plainRead, configuredVoters));
                     }
                     var leaderConfiguration = decoded.voters().get();
                     updateConfiguration(leaderConfiguration);
                     return CompletableFuture.completedFuture(
-                            new ReadResult(read.term(), read.leaderTerm(), leaderConfiguration, decoded.reply()));
+                            new ReadResult(
+                                    read.term(),
+                                    read.leaderTerm(),
+                                    leaderConfiguration,
+                                    decoded.reply()));
                 });
     }
 
-    private static ReadResult readResult(VoterResponse.Read read, VoterConfiguration configuration) {
+    private static ReadResult readResult(
+            VoterResponse.Read read, VoterConfiguration configuration) {
         return new ReadResult(read.term(), read.leaderTerm(), configuration, read.reply());
     }
 
@@ -244,7 +256,8 @@ public final class JournalClient implements AutoCloseable {
      * voters.
      */
     synchronized void updateConfiguration(VoterConfiguration newConfiguration) {
-        if (newConfiguration.logIndex() >= configuration.logIndex() && !newConfiguration.current().isEmpty()) {
+        if (newConfiguration.logIndex() >= configuration.logIndex()
+                && !newConfiguration.current().isEmpty()) {
             configuration = newConfiguration;
             ratisClient.getClientRpc().addRaftPeers(RatisConfig.peers(newConfiguration));
             voters = mergeVoterIds(configuredVoters, newConfiguration);
@@ -296,7 +309,9 @@ public final class JournalClient implements AutoCloseable {
 
     /** Registers the addresses of prospective voters, so that they can be contacted. */
     public void addPeerAddresses(Map<String, String> addresses) {
-        ratisClient.getClientRpc().addRaftPeers(RatisConfig.peers(VoterConfiguration.of(addresses)));
+        ratisClient
+                .getClientRpc()
+                .addRaftPeers(RatisConfig.peers(VoterConfiguration.of(addresses)));
     }
 
     /**
@@ -347,8 +362,9 @@ public final class JournalClient implements AutoCloseable {
     /**
      * Sends a voter's age to another voter. The age is a counter used to detect rollbacks (see
      * {@link VoterAges}).
+     *
      * @return the age that the recipient had on record, or 0 if the recipient has no journal or
-     * runs an older version
+     *     runs an older version
      */
     CompletableFuture<Long> exchangeAge(RaftPeerId recipient, String reportedVoter, long age) {
         return send(recipient, VoterRequestHandler.reportAge(reportedVoter, age))
@@ -365,7 +381,8 @@ public final class JournalClient implements AutoCloseable {
                             failure != null
                                     ? failure
                                     : new IllegalStateException(
-                                            "Unexpected response to a rollback check: " + response));
+                                            "Unexpected response to a rollback check: "
+                                                    + response));
                 });
     }
 
@@ -412,7 +429,8 @@ public final class JournalClient implements AutoCloseable {
     private void reconnect(RaftPeerId voter, Throwable cause) {
         long now = System.nanoTime();
         var previousNanos = lastReconnectNanos.get(voter);
-        boolean isDue = previousNanos == null || now - previousNanos > MIN_RECONNECT_INTERVAL.toNanos();
+        boolean isDue =
+                previousNanos == null || now - previousNanos > MIN_RECONNECT_INTERVAL.toNanos();
         boolean wonRace =
                 previousNanos == null
                         ? lastReconnectNanos.putIfAbsent(voter, now) == null

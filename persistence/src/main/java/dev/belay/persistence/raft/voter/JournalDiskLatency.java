@@ -43,7 +43,10 @@ public final class JournalDiskLatency {
                 ? Optional.empty()
                 : Optional.of(
                         "The disk that holds the cluster log (%s) is slow: fsync takes %d ms. Above %d ms, replacing a failed leader takes longer (1.7 s at 50 ms), and at 100 ms leases may expire before a new leader is elected. Move belay.node.data-dir to an SSD, or to a disk that VMs do not write to"
-                                .formatted(directory, fsyncLatency.toMillis(), MAX_FSYNC_LATENCY.toMillis()));
+                                .formatted(
+                                        directory,
+                                        fsyncLatency.toMillis(),
+                                        MAX_FSYNC_LATENCY.toMillis()));
     }
 
     private static Duration measureInDirectory(Path directory) throws IOException {

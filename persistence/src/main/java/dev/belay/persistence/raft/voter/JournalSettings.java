@@ -7,8 +7,9 @@ import java.util.Map;
 
 /**
  * This node's settings for the Raft journal.
+ *
  * @param node this node's name, or its Raft ID if membership is dynamic; the node is a voter if
- * {@code voters} contains it
+ *     {@code voters} contains it
  * @param voters the {@code host:port} of each voter's Raft port, by name; identical on all nodes
  * @param bootstrapMode how this node becomes a voter
  * @param directory where a voter keeps its log, store and snapshots
@@ -16,7 +17,7 @@ import java.util.Map;
  * @param electionTimeoutMax the upper bound of that timeout
  * @param attemptTimeout how long to wait for one voter before trying the next
  * @param requestTimeout the limit for all attempts together. When it expires, a read fails and a
- * write is reported as having an unknown outcome.
+ *     write is reported as having an unknown outcome.
  * @param snapshotThreshold the number of Raft entries between snapshots
  */
 @RecordBuilder

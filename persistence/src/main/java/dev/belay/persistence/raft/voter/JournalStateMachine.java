@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft.voter;
 
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.store.CachingSnapshotStorage;
 import dev.belay.persistence.raft.store.JournalLogic;
@@ -8,7 +9,6 @@ import dev.belay.persistence.raft.store.JournalStore;
 import dev.belay.persistence.raft.store.SnapshotExport;
 import dev.belay.persistence.raft.store.StoreDirectory;
 import dev.belay.persistence.raft.store.UnknownCommandException;
-import dev.belay.cluster.version.ClusterVersion;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -145,7 +145,8 @@ public final class JournalStateMachine extends BaseStateMachine {
             RaftFileSync.syncRecursively(receivedSnapshotDirectory());
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Cannot sync the snapshot in %s to disk".formatted(receivedSnapshotDirectory()), e);
+                    "Cannot sync the snapshot in %s to disk".formatted(receivedSnapshotDirectory()),
+                    e);
         }
     }
 
@@ -340,7 +341,8 @@ public final class JournalStateMachine extends BaseStateMachine {
     }
 
     /** See {@link VoterRequestHandler#changeVoters(VoterConfiguration, Map)}. */
-    public CompletableFuture<VoterResponse> changeVoters(VoterConfiguration from, Map<String, String> to) {
+    public CompletableFuture<VoterResponse> changeVoters(
+            VoterConfiguration from, Map<String, String> to) {
         return Objects.requireNonNull(requestHandler).changeVoters(from, to);
     }
 
@@ -415,8 +417,9 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     /**
      * Detects that this voter was removed.
+     *
      * @param allGroups true if the whole server is closing; false if this voter started an election
-     * and the leader replied that the voter is not a member
+     *     and the leader replied that the voter is not a member
      */
     @Override
     public void notifyServerShutdown(RoleInfoProto role, boolean allGroups) {

@@ -29,6 +29,7 @@ final class PendingWrite {
 
     /**
      * Creates a write without sending it.
+     *
      * @param request a request encoded by {@link VoterRequestHandler}
      */
     PendingWrite(JournalClient client, byte[] request, Duration timeout) {
@@ -81,7 +82,12 @@ final class PendingWrite {
         }
         client.schedule(
                 client.attemptTimeout(),
-                () -> retryWithNextVoter(attempt, to, new IOException(to + " did not respond"), Duration.ZERO));
+                () ->
+                        retryWithNextVoter(
+                                attempt,
+                                to,
+                                new IOException(to + " did not respond"),
+                                Duration.ZERO));
         client.send(to, request)
                 .whenComplete((reply, failure) -> onResponse(attempt, to, reply, failure));
     }
@@ -99,14 +105,26 @@ final class PendingWrite {
             case VoterResponse.Failed(var reason) -> fail(new IOException(reason));
             case VoterResponse.Redirect(var leader, var reason)
                     when !leader.isEmpty() && !leader.equals(from.toString()) ->
-                    scheduleRetry(attempt, RaftPeerId.valueOf(leader), new IOException(reason), Duration.ZERO);
+                    scheduleRetry(
+                            attempt,
+                            RaftPeerId.valueOf(leader),
+                            new IOException(reason),
+                            Duration.ZERO);
             case VoterResponse.Redirect(var _, var reason) ->
-                    scheduleRetry(attempt, client.chooseTargetAfterRefusal(from), new IOException(reason), RETRY_DELAY);
+                    scheduleRetry(
+                            attempt,
+                            client.chooseTargetAfterRefusal(from),
+                            new IOException(reason),
+                            RETRY_DELAY);
             case VoterResponse.Read _,
                     VoterResponse.LocalRead _,
                     VoterResponse.LogState _,
                     VoterResponse.Age _ ->
-                    retryWithNextVoter(attempt, from, new IOException("Unexpected response to a write"), RETRY_DELAY);
+                    retryWithNextVoter(
+                            attempt,
+                            from,
+                            new IOException("Unexpected response to a write"),
+                            RETRY_DELAY);
             case null ->
                     retryWithNextVoter(
                             attempt,
@@ -116,7 +134,8 @@ final class PendingWrite {
         }
     }
 
-    private void retryWithNextVoter(int attempt, RaftPeerId failedVoter, Throwable failure, Duration delay) {
+    private void retryWithNextVoter(
+            int attempt, RaftPeerId failedVoter, Throwable failure, Duration delay) {
         scheduleRetry(attempt, client.chooseTarget(failedVoter), failure, delay);
     }
 

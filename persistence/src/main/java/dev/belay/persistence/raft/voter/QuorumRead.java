@@ -159,7 +159,8 @@ final class QuorumRead {
     }
 
     private boolean isConfirmedByMajority(JournalClient.ReadResult leaderResponse) {
-        return leaderResponse.configuration()
+        return leaderResponse
+                .configuration()
                 .isMajority(id -> {
                     var response = latestResponses.get(RaftPeerId.valueOf(id));
                     return response != null && response.term() <= leaderResponse.leaderTerm();

@@ -66,7 +66,8 @@ public final class RatisConfig {
 
     static RaftProperties clientProperties(JournalSettings settings) {
         var properties = new RaftProperties();
-        RaftClientConfigKeys.Rpc.setRequestTimeout(properties, toTimeDuration(settings.attemptTimeout()));
+        RaftClientConfigKeys.Rpc.setRequestTimeout(
+                properties, toTimeDuration(settings.attemptTimeout()));
         GrpcConfigKeys.setMessageSizeMax(properties, SizeInBytes.valueOf(2L * MAX_COMMAND_BYTES));
         return properties;
     }
@@ -76,7 +77,8 @@ public final class RatisConfig {
         RaftConfigKeys.Rpc.setType(properties, new VoterRpc());
         GrpcConfigKeys.Server.setHost(properties, host);
         GrpcConfigKeys.Server.setPort(properties, port);
-        RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().resolve("raft").toFile()));
+        RaftServerConfigKeys.setStorageDir(
+                properties, List.of(settings.directory().resolve("raft").toFile()));
         configureElections(properties, settings);
         configureLog(properties);
         // If a restarting voter refuses the leader's first connection, the leader still waits for
@@ -85,10 +87,12 @@ public final class RatisConfig {
         GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(properties, 4);
         GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(properties, millis(1000));
         RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
-        RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(properties, settings.snapshotThreshold());
+        RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(
+                properties, settings.snapshotThreshold());
         RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
         RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(properties, true);
-        RaftServerConfigKeys.Log.setPurgeGap(properties, (int) Math.min(1024, settings.snapshotThreshold()));
+        RaftServerConfigKeys.Log.setPurgeGap(
+                properties, (int) Math.min(1024, settings.snapshotThreshold()));
         configureThreads(properties);
         return properties;
     }
@@ -119,7 +123,8 @@ public final class RatisConfig {
         RaftServerConfigKeys.Rpc.setRequestTimeout(properties, millis(2 * maxMillis));
         // A leader steps down after this long without a majority, so that clients try another
         // voter.
-        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, millis(2 * maxMillis));
+        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
+                properties, millis(2 * maxMillis));
     }
 
     private static void configureLog(RaftProperties properties) {
@@ -132,11 +137,13 @@ public final class RatisConfig {
         RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf("1MB"));
         // The leader's backoff for an unreachable voter. The default reaches 7 s, during which a
         // returning voter receives nothing.
-        RaftServerConfigKeys.Log.Appender.setRetryPolicy(properties, "1ms,10, 200ms,10, 500ms,1000000000");
+        RaftServerConfigKeys.Log.Appender.setRetryPolicy(
+                properties, "1ms,10, 200ms,10, 500ms,1000000000");
         RaftServerConfigKeys.Log.Appender.setBufferByteLimit(
                 properties, SizeInBytes.valueOf(MAX_COMMAND_BYTES + ENTRY_OVERHEAD_BYTES));
         // A snapshot chunk must fit into a message, and the default of 16 MB is too large.
-        RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.valueOf("1MB"));
+        RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(
+                properties, SizeInBytes.valueOf("1MB"));
         RaftServerConfigKeys.Log.setWriteBufferSize(
                 properties, SizeInBytes.valueOf(MAX_COMMAND_BYTES + 2L * ENTRY_OVERHEAD_BYTES));
         // Entries are cached for followers that are a little behind; the default keeps 200 MB.
@@ -155,8 +162,10 @@ public final class RatisConfig {
     }
 
     static void useNormalFirstElection(RaftProperties properties, JournalSettings settings) {
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, toTimeDuration(settings.electionTimeoutMin()));
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, toTimeDuration(settings.electionTimeoutMax()));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(
+                properties, toTimeDuration(settings.electionTimeoutMin()));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(
+                properties, toTimeDuration(settings.electionTimeoutMax()));
     }
 
     private static TimeDuration toTimeDuration(Duration duration) {

@@ -28,6 +28,7 @@ final class ReadWithVotersCodec {
 
     /**
      * A leader's response.
+     *
      * @param voters the voter configuration, or empty if the leader's release does not report it
      */
     @SuppressWarnings("ArrayRecordComponent")

@@ -56,7 +56,9 @@ public final class VoterAges {
     private void parseLine(String line) throws IOException {
         int separatorIndex = line.lastIndexOf(' ');
         try {
-            ages.put(line.substring(0, separatorIndex), Long.parseLong(line.substring(separatorIndex + 1)));
+            ages.put(
+                    line.substring(0, separatorIndex),
+                    Long.parseLong(line.substring(separatorIndex + 1)));
         } catch (IndexOutOfBoundsException | NumberFormatException e) {
             throw new IOException(
                     "Invalid line in %s: '%s' (expected a voter and its age counter)"

@@ -39,8 +39,9 @@ public final class VoterBootstrap {
 
     /**
      * Creates the bootstrap procedure.
+     *
      * @param onDataLoss called with instructions for the operator if the voter must not start
-     * because it has lost data
+     *     because it has lost data
      * @param onFatal called if the node process must exit
      * @param onRollback called if the voter's directory was rolled back; retried until it succeeds
      */
@@ -107,7 +108,8 @@ public final class VoterBootstrap {
     private void onRegistrationReply(byte[] reply, @Nullable Throwable failure) {
         if (failure != null) {
             client.schedule(RETRY_DELAY, this::startWithDynamicVoters);
-        } else if (ReplyCodec.decode(reply) instanceof JournalReply.VoterRegistration(var registration)
+        } else if (ReplyCodec.decode(reply)
+                        instanceof JournalReply.VoterRegistration(var registration)
                 && registration.participation() != Participation.NONE) {
             onDataLoss.accept(rejoinRequiredMessage());
         } else {
@@ -117,7 +119,8 @@ public final class VoterBootstrap {
 
     private String rejoinRequiredMessage() {
         return "The cluster log of voter %s is missing: %s is empty. This node cannot vote without its data; the other voters keep running. If the data still exists, for example on an unmounted disk, put it back. If it is lost, clear this node's data directory and rejoin: belay join --instead-of %s"
-                .formatted(settings.node(), settings.directory(), VoterIds.nodeName(settings.node()));
+                .formatted(
+                        settings.node(), settings.directory(), VoterIds.nodeName(settings.node()));
     }
 
     /** Registers this voter, and starts it with an empty log for the leader to fill. */
@@ -216,6 +219,7 @@ public final class VoterBootstrap {
 
     /**
      * Enables voting and registers this voter once the rollback check has passed.
+     *
      * @param isNew whether the voter started with an empty directory
      */
     private void registerAfterRollbackCheck(boolean isNew) {
@@ -288,7 +292,10 @@ public final class VoterBootstrap {
                             .formatted(settings.directory(), VoterIds.nodeName(settings.node())));
             return;
         }
-        continueOrRetry(client.sendToLeader(VoterRequestHandler.removeVoter(settings.node())), this::readmit, this::requestRemoval);
+        continueOrRetry(
+                client.sendToLeader(VoterRequestHandler.removeVoter(settings.node())),
+                this::readmit,
+                this::requestRemoval);
     }
 
     private void readmit() {
@@ -324,7 +331,10 @@ public final class VoterBootstrap {
             return;
         }
         var address = String.valueOf(settings.voters().get(settings.node()));
-        continueUnlessRolledBack(client.sendToLeader(VoterRequestHandler.addVoter(settings.node(), address)), this::clearResyncMarker, this::requestMembership);
+        continueUnlessRolledBack(
+                client.sendToLeader(VoterRequestHandler.addVoter(settings.node(), address)),
+                this::clearResyncMarker,
+                this::requestMembership);
     }
 
     private void clearResyncMarker() {
@@ -336,7 +346,8 @@ public final class VoterBootstrap {
     }
 
     /** Works like {@link #continueOrRetry}, but stops once a rollback has been detected. */
-    private void continueUnlessRolledBack(CompletableFuture<byte[]> request, Runnable nextStep, Runnable retry) {
+    private void continueUnlessRolledBack(
+            CompletableFuture<byte[]> request, Runnable nextStep, Runnable retry) {
         continueOrRetry(
                 request,
                 () -> {
@@ -351,7 +362,8 @@ public final class VoterBootstrap {
                 });
     }
 
-    private void continueOrRetry(CompletableFuture<byte[]> request, Runnable nextStep, Runnable retry) {
+    private void continueOrRetry(
+            CompletableFuture<byte[]> request, Runnable nextStep, Runnable retry) {
         var _ =
                 request.whenComplete((_, failure) -> {
                     if (failure == null) {

@@ -21,14 +21,19 @@ public final class VoterChangePlanner {
 
     /**
      * Returns the voters after the next step, or empty if no step is needed or currently possible.
+     *
      * @param desiredVoters the desired voters' addresses, by Raft ID
      * @param isResponsive tests whether a voter is running and has a journal directory. Adding an
-     * unresponsive voter could make Ratis wait forever.
+     *     unresponsive voter could make Ratis wait forever.
      */
     public static Optional<Map<String, String>> nextVoters(
-            VoterConfiguration configuration, Map<String, String> desiredVoters, Predicate<String> isResponsive) {
+            VoterConfiguration configuration,
+            Map<String, String> desiredVoters,
+            Predicate<String> isResponsive) {
         var currentVoters = new TreeMap<>(configuration.current());
-        if (!configuration.previous().isEmpty() || desiredVoters.isEmpty() || desiredVoters.keySet().equals(currentVoters.keySet())) {
+        if (!configuration.previous().isEmpty()
+                || desiredVoters.isEmpty()
+                || desiredVoters.keySet().equals(currentVoters.keySet())) {
             return Optional.empty();
         }
         var nextVoters = new TreeMap<>(desiredVoters);
@@ -39,7 +44,8 @@ public final class VoterChangePlanner {
             // A sole voter waits until all new voters are ready, because a group of two tolerates
             // no failure.
             var readyIds = addedVoters.keySet().stream().filter(isResponsive).toList();
-            if (readyIds.isEmpty() || (currentVoters.size() == 1 && readyIds.size() < addedVoters.size())) {
+            if (readyIds.isEmpty()
+                    || (currentVoters.size() == 1 && readyIds.size() < addedVoters.size())) {
                 return Optional.empty();
             }
             for (var departingId : departingVoters(currentVoters, desiredVoters, isResponsive)) {
@@ -56,7 +62,9 @@ public final class VoterChangePlanner {
 
     /** Returns the voters to be removed, with responsive voters first. */
     private static List<String> departingVoters(
-            Map<String, String> currentVoters, Map<String, String> desiredVoters, Predicate<String> isResponsive) {
+            Map<String, String> currentVoters,
+            Map<String, String> desiredVoters,
+            Predicate<String> isResponsive) {
         return currentVoters.keySet().stream()
                 .filter(id -> !desiredVoters.containsKey(id))
                 .sorted(Comparator.comparing((String id) -> !isResponsive.test(id)))
@@ -65,6 +73,7 @@ public final class VoterChangePlanner {
 
     /** Returns whether another departing voter must stay until the new voter has been added. */
     private static boolean mustRetainMore(int retainedCount, int currentCount, int desiredCount) {
-        return retainedCount < Math.min(2, currentCount) || retainedCount + 1 < Math.min(currentCount, desiredCount);
+        return retainedCount < Math.min(2, currentCount)
+                || retainedCount + 1 < Math.min(currentCount, desiredCount);
     }
 }

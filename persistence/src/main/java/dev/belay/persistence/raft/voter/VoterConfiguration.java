@@ -14,11 +14,13 @@ import org.apache.ratis.server.RaftConfiguration;
 /**
  * The set of Raft voters. Decisions need a majority of them. During a membership change, a majority
  * of the previous voters is needed too, so that every new majority overlaps every earlier majority.
+ *
  * @param logIndex the index of the log entry that established this configuration; higher is newer
  * @param current the voters' addresses, by Raft ID
  * @param previous the addresses of the previous voters, or empty if no change is in progress
  */
-public record VoterConfiguration(long logIndex, Map<String, String> current, Map<String, String> previous) {
+public record VoterConfiguration(
+        long logIndex, Map<String, String> current, Map<String, String> previous) {
     public VoterConfiguration {
         current = Map.copyOf(current);
         previous = Map.copyOf(previous);
@@ -77,6 +79,8 @@ public record VoterConfiguration(long logIndex, Map<String, String> current, Map
 
     private static Map<String, String> readVoters(WireReader in) {
         return in.list(8, () -> Map.entry(in.text(), in.text())).stream()
-                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, (address, _) -> address));
+                .collect(
+                        Collectors.toMap(
+                                Map.Entry::getKey, Map.Entry::getValue, (address, _) -> address));
     }
 }

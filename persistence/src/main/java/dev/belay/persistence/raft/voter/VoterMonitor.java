@@ -82,7 +82,8 @@ final class VoterMonitor {
         long previousFlushedIndex = flushedIndex;
         flushedIndex = division.getRaftLog().getFlushIndex();
         boolean hasUnflushedEntries = division.getRaftLog().getNextIndex() > flushedIndex + 1;
-        stalledPolls = hasUnflushedEntries && flushedIndex == previousFlushedIndex ? stalledPolls + 1 : 0;
+        stalledPolls =
+                hasUnflushedEntries && flushedIndex == previousFlushedIndex ? stalledPolls + 1 : 0;
         boolean wasStalled = diskStalled;
         diskStalled = stalledPolls >= MAX_STALLED_POLLS;
         if (diskStalled && !wasStalled) {
@@ -93,12 +94,16 @@ final class VoterMonitor {
         }
     }
 
-    private void transferIfMajorityHealthy(RaftServer.Division division, Set<String> healthyVoters) {
+    private void transferIfMajorityHealthy(
+            RaftServer.Division division, Set<String> healthyVoters) {
         var config = division.getRaftConf();
         if (healthyVoters.size() > config.getCurrentPeers().size() / 2
                 && config.getPreviousPeers().isEmpty()) {
             var successor = RaftPeerId.valueOf(healthyVoters.iterator().next());
-            LOG.info("Transferring leadership to {}; voters with working disks: {}", successor, healthyVoters);
+            LOG.info(
+                    "Transferring leadership to {}; voters with working disks: {}",
+                    successor,
+                    healthyVoters);
             var _ = leadershipTransfer.transferTo(successor, settings.electionTimeoutMax());
         }
     }

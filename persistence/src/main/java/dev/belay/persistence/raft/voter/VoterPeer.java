@@ -34,7 +34,9 @@ public final class VoterPeer implements AutoCloseable {
     private boolean isClosed;
 
     private VoterPeer(
-            JournalSettings settings, VoterDirectory directory, JournalStateMachine.Listener listener) {
+            JournalSettings settings,
+            VoterDirectory directory,
+            JournalStateMachine.Listener listener) {
         this.settings = settings;
         this.directory = directory;
         diskSpace = new JournalDiskSpace(settings.directory());
@@ -84,7 +86,8 @@ public final class VoterPeer implements AutoCloseable {
         directory.deleteLeftovers();
         syncLog();
         var address = address(settings);
-        var properties = RatisConfig.serverProperties(settings, address.getHost(), address.getPort());
+        var properties =
+                RatisConfig.serverProperties(settings, address.getHost(), address.getPort());
         if (directory.consumeRemovedMarker()) {
             RatisConfig.delayFirstElection(properties);
             delayedElectionProperties = properties;
@@ -168,6 +171,7 @@ public final class VoterPeer implements AutoCloseable {
 
     /**
      * Joins the group with an empty log.
+     *
      * @param resync whether the voter must wait for the leader to add it
      */
     void joinWithEmptyLog(boolean resync) throws IOException {

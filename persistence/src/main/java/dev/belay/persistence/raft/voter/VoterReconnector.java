@@ -43,7 +43,8 @@ final class VoterReconnector {
         var role = info.getRoleInfoProto();
         if (role.hasLeaderInfo()) {
             role.getLeaderInfo().getFollowerInfoList().stream()
-                    .filter(voter -> voter.getLastRpcElapsedTimeMs() > NO_RESPONSE_TIMEOUT.toMillis())
+                    .filter(voter ->
+                            voter.getLastRpcElapsedTimeMs() > NO_RESPONSE_TIMEOUT.toMillis())
                     .map(voter -> RaftPeerId.valueOf(voter.getId().getId()))
                     .forEach(this::reconnect);
         } else if (leaderLastSeen.orElseThrow().isOlderThan(NO_RESPONSE_TIMEOUT)) {

@@ -1,12 +1,12 @@
 package dev.belay.persistence.raft.voter;
 
+import dev.belay.os.Failures;
 import dev.belay.persistence.raft.codec.CommandCodec;
 import dev.belay.persistence.raft.codec.WireReader;
+import dev.belay.persistence.raft.codec.WireReader.MalformedException;
 import dev.belay.persistence.raft.codec.WireWriter;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
-import dev.belay.os.Failures;
-import dev.belay.persistence.raft.codec.WireReader.MalformedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -64,10 +64,11 @@ public final class VoterRequestHandler {
 
     /**
      * Creates a handler.
+     *
      * @param localQuery runs a query against this voter's copy of the journal
      * @param appliedIndex supplies the index of the last entry in that copy
      * @param isInactive whether this voter must not count toward a majority, because it may have
-     * lost data
+     *     lost data
      * @param ages the counters with which voters detect rollbacks
      */
     VoterRequestHandler(
@@ -141,7 +142,8 @@ public final class VoterRequestHandler {
      */
     static boolean isUnknownRequestError(Throwable failure) {
         return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
-                .anyMatch(cause -> String.valueOf(cause.getMessage()).contains(UNKNOWN_REQUEST_MESSAGE));
+                .anyMatch(cause ->
+                        String.valueOf(cause.getMessage()).contains(UNKNOWN_REQUEST_MESSAGE));
     }
 
     private static byte[] encodeRequest(byte kind, byte[] content) {
@@ -176,7 +178,8 @@ public final class VoterRequestHandler {
             }
             default ->
                     CompletableFuture.failedFuture(
-                            new IllegalArgumentException(UNKNOWN_REQUEST_MESSAGE + request.byteAt(0)));
+                            new IllegalArgumentException(
+                                    UNKNOWN_REQUEST_MESSAGE + request.byteAt(0)));
         };
     }
 
@@ -191,7 +194,8 @@ public final class VoterRequestHandler {
         var reply =
                 term == 0
                         ? new byte[0]
-                        : localQuery.apply(wantsVoters ? ReadWithVotersCodec.decodeRequest(query) : query);
+                        : localQuery.apply(
+                                wantsVoters ? ReadWithVotersCodec.decodeRequest(query) : query);
         if (term > 0 && wantsVoters) {
             var configuration = VoterConfiguration.of(division().getRaftConf());
             // Recheck leadership, because a follower's configuration may be outdated or come from
@@ -305,17 +309,21 @@ public final class VoterRequestHandler {
                         .setAddress(in.text())
                         .build();
         var currentVoters = currentVoters();
-        boolean isMember = currentVoters.stream().anyMatch(peer -> peer.getId().equals(voter.getId()));
+        boolean isMember =
+                currentVoters.stream().anyMatch(peer -> peer.getId().equals(voter.getId()));
         return configure(
                 currentVoters,
-                isMember ? currentVoters : Stream.concat(currentVoters.stream(), Stream.of(voter)).toList());
+                isMember
+                        ? currentVoters
+                        : Stream.concat(currentVoters.stream(), Stream.of(voter)).toList());
     }
 
     private CompletableFuture<VoterResponse> removeVoter(WireReader in) {
         var voter = RaftPeerId.valueOf(in.text());
         var currentVoters = currentVoters();
         return configure(
-                currentVoters, currentVoters.stream().filter(peer -> !peer.getId().equals(voter)).toList());
+                currentVoters,
+                currentVoters.stream().filter(peer -> !peer.getId().equals(voter)).toList());
     }
 
     private List<RaftPeer> currentVoters() {
@@ -324,6 +332,7 @@ public final class VoterRequestHandler {
 
     /**
      * Replaces the Raft configuration. This voter must be the leader.
+     *
      * @param to the new voters' addresses, by Raft ID
      */
     CompletableFuture<VoterResponse> changeVoters(VoterConfiguration from, Map<String, String> to) {
@@ -375,10 +384,12 @@ public final class VoterRequestHandler {
                         ? Failures.unwrap(failure)
                         : reply == null ? null : reply.getException();
         return switch (cause) {
-            case StateMachineException stateMachineFailure -> new VoterResponse.Failed(stateMachineFailure.toString());
+            case StateMachineException stateMachineFailure ->
+                    new VoterResponse.Failed(stateMachineFailure.toString());
             case NotLeaderException notLeader when notLeader.getSuggestedLeader() != null ->
                     new VoterResponse.Redirect(
-                            notLeader.getSuggestedLeader().getId().toString(), notLeader.toString());
+                            notLeader.getSuggestedLeader().getId().toString(),
+                            notLeader.toString());
             case null, default -> new VoterResponse.Redirect("", Objects.toString(cause));
         };
     }

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft.voter;
 
 import dev.belay.persistence.raft.codec.WireReader;
-import dev.belay.persistence.raft.codec.WireWriter;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import dev.belay.persistence.raft.codec.WireWriter;
 
 /** A single voter's response to a request. */
 @SuppressWarnings("ArrayRecordComponent")
@@ -10,9 +10,10 @@ public sealed interface VoterResponse {
     /**
      * The response to a {@link QuorumRead}. Only a leader that has applied all earlier commits runs
      * the query.
+     *
      * @param term the latest term that the voter has seen
      * @param leaderTerm the term in which the voter ran the query as leader, or 0 if it did not run
-     * the query
+     *     the query
      * @param leader the ID of the leader known to the voter, or empty
      * @param reply the query result, if the voter ran the query
      */
@@ -23,6 +24,7 @@ public sealed interface VoterResponse {
 
     /**
      * This voter cannot accept the write.
+     *
      * @param leader the voter to try instead, or empty if no leader is known
      */
     record Redirect(String leader, String reason) implements VoterResponse {}
@@ -36,6 +38,7 @@ public sealed interface VoterResponse {
     /**
      * The response to an {@link EmptyVoterCheck}, in which a voter asks whether it has participated
      * before.
+     *
      * @param appliedIndex the last Raft entry that the responder has applied
      * @param lastLogIndex the last entry in the responder's log, or -1 if it has never stored any
      * @param reply the asking voter's registration, as stored by the responder

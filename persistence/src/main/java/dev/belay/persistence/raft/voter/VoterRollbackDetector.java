@@ -48,8 +48,9 @@ final class VoterRollbackDetector {
 
     /**
      * Creates a detector.
+     *
      * @param isNew whether the voter may start with an empty directory. It then takes its age from
-     * the other voters' records.
+     *     the other voters' records.
      * @param onRollback called, possibly more than once, when a rollback is detected
      */
     VoterRollbackDetector(
@@ -71,6 +72,7 @@ final class VoterRollbackDetector {
      * Starts the check. The periodic increments begin only after the check passes, because a
      * rolled-back voter could otherwise catch up with its recorded age while waiting for responses.
      * They continue until the client closes.
+     *
      * @return a future that completes when a majority has responded and no rollback was detected
      */
     CompletableFuture<Void> start() {

@@ -87,7 +87,8 @@ final class VoterRpc implements RpcType {
 
         @Override
         public RaftServerRpc newRaftServerRpc(RaftServer server) {
-            var grpcServices = (GrpcServicesImpl) grpc.newRaftServerRpc(withInterceptor(server, permit));
+            var grpcServices =
+                    (GrpcServicesImpl) grpc.newRaftServerRpc(withInterceptor(server, permit));
             services = grpcServices;
             return guardVoteRequests(grpcServices);
         }
@@ -137,7 +138,9 @@ final class VoterRpc implements RpcType {
     }
 
     static RaftServer withInterceptor(RaftServer server, VotingPermit permit) {
-        return proxy(RaftServer.class, new RequestInterceptor(server, new DurableAppends(durableStateOf(server)), permit));
+        return proxy(
+                RaftServer.class,
+                new RequestInterceptor(server, new DurableAppends(durableStateOf(server)), permit));
     }
 
     private static <T> T proxy(Class<T> type, InvocationHandler handler) {
@@ -180,8 +183,7 @@ final class VoterRpc implements RpcType {
      * also commits the next local entry, which the leader may not have. The voter would then reject
      * the leader's entry at that index forever.
      */
-    private static AppendEntriesRequestProto capLeaderCommit(
-            AppendEntriesRequestProto request) {
+    private static AppendEntriesRequestProto capLeaderCommit(AppendEntriesRequestProto request) {
         if (request.hasPreviousLog()) {
             return request;
         }
@@ -195,7 +197,8 @@ final class VoterRpc implements RpcType {
                 .build();
     }
 
-    private record RequestInterceptor(RaftServer server, DurableAppends appends, VotingPermit permit)
+    private record RequestInterceptor(
+            RaftServer server, DurableAppends appends, VotingPermit permit)
             implements InvocationHandler {
         @Override
         public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] arguments)
@@ -216,7 +219,8 @@ final class VoterRpc implements RpcType {
             }
             if (request instanceof InstallSnapshotRequestProto install
                     && install.getSnapshotChunk().getDone()) {
-                return appends.runBetweenAppends(() -> afterSnapshotInstall(call(server, method, arguments)));
+                return appends.runBetweenAppends(
+                        () -> afterSnapshotInstall(call(server, method, arguments)));
             }
             return call(server, method, arguments);
         }
@@ -234,7 +238,8 @@ final class VoterRpc implements RpcType {
                         case RequestVoteRequestProto vote -> vote.getServerRequest().getReplyId();
                         case InstallSnapshotRequestProto install ->
                                 install.getServerRequest().getReplyId();
-                        case RaftClientRequest clientRequest -> VoterRequestHandler.addressee(clientRequest);
+                        case RaftClientRequest clientRequest ->
+                                VoterRequestHandler.addressee(clientRequest);
                         case null, default -> ByteString.EMPTY;
                     };
             return !voter.isEmpty() && !RaftPeerId.valueOf(voter).equals(server.getId());

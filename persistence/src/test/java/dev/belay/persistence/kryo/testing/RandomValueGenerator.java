@@ -53,10 +53,11 @@ public final class RandomValueGenerator {
 
     /**
      * Creates a generator for messages.
+     *
      * @param actorRef the value of every actor reference
      * @param typeVariableCandidates the types to substitute for type variables
      * @param subtypeFilter selects which subtypes of a sealed interface are generated, so that
-     * subtypes that are never serialized can be excluded
+     *     subtypes that are never serialized can be excluded
      */
     public RandomValueGenerator(
             Random random,
@@ -81,7 +82,8 @@ public final class RandomValueGenerator {
 
     public Object generate(Type type) {
         return switch (type) {
-            case ParameterizedType parameterized -> generateForClass((Class<?>) parameterized.getRawType(), parameterized);
+            case ParameterizedType parameterized ->
+                    generateForClass((Class<?>) parameterized.getRawType(), parameterized);
             case TypeVariable<?> _ -> generate(pickRandom(typeVariableCandidates));
             case Class<?> rawType -> generateForClass(rawType, rawType);
             default -> throw new IllegalArgumentException("Expected a class, but got " + type);
@@ -96,10 +98,16 @@ public final class RandomValueGenerator {
             return pickRandom(List.of(rawType.getEnumConstants()));
         }
         if (rawType.isSealed()) {
-            return generate(pickRandom(subtypes.computeIfAbsent(rawType, _ -> leafSubtypes(rawType).filter(subtypeFilter).toList())));
+            return generate(
+                    pickRandom(
+                            subtypes.computeIfAbsent(
+                                    rawType,
+                                    _ -> leafSubtypes(rawType).filter(subtypeFilter).toList())));
         }
         if (rawType == Optional.class) {
-            return random.nextBoolean() ? Optional.empty() : Optional.of(generate(typeArgument(type, 0)));
+            return random.nextBoolean()
+                    ? Optional.empty()
+                    : Optional.of(generate(typeArgument(type, 0)));
         }
         if (rawType == List.class) {
             return generateElements(typeArgument(type, 0)).toList();
@@ -109,7 +117,8 @@ public final class RandomValueGenerator {
         }
         if (rawType == Map.class) {
             var map = new HashMap<Object, Object>();
-            generateElements(typeArgument(type, 0)).forEach(key -> map.put(key, generate(typeArgument(type, 1))));
+            generateElements(typeArgument(type, 0))
+                    .forEach(key -> map.put(key, generate(typeArgument(type, 1))));
             return Map.copyOf(map);
         }
         if (rawType == ActorRef.class) {
@@ -129,13 +138,16 @@ public final class RandomValueGenerator {
             case "java.time.Duration" -> Duration.ofMillis(random.nextInt(5000));
             case "java.util.UUID" -> new UUID(random.nextLong(), random.nextLong());
             case "[B" -> new byte[] {(byte) random.nextInt()};
-            default -> throw new IllegalArgumentException("RandomValueGenerator does not support " + rawType);
+            default ->
+                    throw new IllegalArgumentException(
+                            "RandomValueGenerator does not support " + rawType);
         };
     }
 
     private static Stream<Class<?>> leafSubtypes(Class<?> type) {
         return type.isSealed()
-                ? Arrays.stream(type.getPermittedSubclasses()).flatMap(RandomValueGenerator::leafSubtypes)
+                ? Arrays.stream(type.getPermittedSubclasses())
+                        .flatMap(RandomValueGenerator::leafSubtypes)
                 : Stream.of(type);
     }
 
@@ -174,7 +186,8 @@ public final class RandomValueGenerator {
                                 Arrays.stream(type.getRecordComponents())
                                         .map(RecordComponent::getGenericType)
                                         .toList());
-        var constructor = constructors.computeIfAbsent(type, RandomValueGenerator::canonicalConstructor);
+        var constructor =
+                constructors.computeIfAbsent(type, RandomValueGenerator::canonicalConstructor);
         for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
             var values = components.stream().map(this::generate).toArray();
             try {
@@ -186,6 +199,7 @@ public final class RandomValueGenerator {
             }
         }
         throw new IllegalArgumentException(
-                type + " rejected all generated arguments; add valid values to RandomValueGenerator");
+                type
+                        + " rejected all generated arguments; add valid values to RandomValueGenerator");
     }
 }

@@ -1,9 +1,5 @@
 package dev.belay.persistence.raft.codec;
 
-import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.store.ReplyCodec;
-import dev.belay.persistence.raft.store.VoterTable;
-import dev.belay.persistence.raft.voter.VoterResponse;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -12,6 +8,10 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.ReplyCodec;
+import dev.belay.persistence.raft.store.VoterTable;
+import dev.belay.persistence.raft.voter.VoterResponse;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -91,7 +91,8 @@ class CodecTest {
     @ParameterizedTest
     @MethodSource("commands")
     void commandRoundTripsAndWrongLengthIsRejected(Command command) {
-        assertStrictRoundTrip(encode(command), bytes -> CommandCodec.decode(bytes).command(), command);
+        assertStrictRoundTrip(
+                encode(command), bytes -> CommandCodec.decode(bytes).command(), command);
         assertThat(CommandCodec.decode(encode(command)).id()).isEqualTo(ID);
     }
 
@@ -124,11 +125,13 @@ class CodecTest {
         assertStrictRoundTrip(response.toBytes(), VoterResponse::decode, response);
     }
 
-    private static void assertStrictRoundTrip(byte[] bytes, Function<byte[], Object> decode, Object expected) {
+    private static void assertStrictRoundTrip(
+            byte[] bytes, Function<byte[], Object> decode, Object expected) {
         assertThat(decode.apply(bytes)).usingRecursiveComparison().isEqualTo(expected);
         for (int length = 0; length < bytes.length; length++) {
             var truncated = Arrays.copyOf(bytes, length);
-            assertThatThrownBy(() -> decode.apply(truncated)).isInstanceOf(MalformedException.class);
+            assertThatThrownBy(() -> decode.apply(truncated))
+                    .isInstanceOf(MalformedException.class);
         }
         var padded = Arrays.copyOf(bytes, bytes.length + 1);
         assertThatThrownBy(() -> decode.apply(padded)).isInstanceOf(MalformedException.class);

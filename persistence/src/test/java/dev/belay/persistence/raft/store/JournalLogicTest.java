@@ -1,21 +1,21 @@
 package dev.belay.persistence.raft.store;
 
-import dev.belay.persistence.raft.codec.Command;
-import dev.belay.persistence.raft.codec.CommandCodec;
-import dev.belay.persistence.raft.codec.HistoryEntry;
-import dev.belay.persistence.raft.codec.Query;
-import dev.belay.persistence.raft.codec.StoredEvent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.lease.LeaseAuthority.Verdict;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.JournalGuard.Admits;
 import dev.belay.model.JournalGuard.Fences;
 import dev.belay.model.JournalGuard.Grants;
 import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.CommandCodec;
+import dev.belay.persistence.raft.codec.HistoryEntry;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.StoredEvent;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -56,7 +56,8 @@ class JournalLogicTest {
         return apply(UUID.randomUUID(), command);
     }
 
-    private JournalReply append(String id, long firstSequenceNr, int count, JournalGuard... guards) {
+    private JournalReply append(
+            String id, long firstSequenceNr, int count, JournalGuard... guards) {
         var events =
                 java.util.stream.LongStream.range(firstSequenceNr, firstSequenceNr + count)
                         .mapToObj(i -> new StoredEvent(i, bytes(id + "-" + i)))
@@ -69,15 +70,18 @@ class JournalLogicTest {
     }
 
     private long highestSequenceNr(String id) {
-        return ((JournalReply.HighestSequenceNr) logic.query(new Query.HighestSequenceNr(id))).sequenceNr();
+        return ((JournalReply.HighestSequenceNr) logic.query(new Query.HighestSequenceNr(id)))
+                .sequenceNr();
     }
 
     private List<HistoryEntry> history(long from, int maxEvents, int maxBytes) {
-        return ((JournalReply.History) logic.query(new Query.History(from, maxEvents, maxBytes))).entries();
+        return ((JournalReply.History) logic.query(new Query.History(from, maxEvents, maxBytes)))
+                .entries();
     }
 
     private Verdict renew(long incarnation) {
-        return ((JournalReply.Lease) logic.query(new Query.RenewLease("alpha", incarnation))).verdict();
+        return ((JournalReply.Lease) logic.query(new Query.RenewLease("alpha", incarnation)))
+                .verdict();
     }
 
     private static JournalGuard grants(long incarnation) {
@@ -234,12 +238,15 @@ class JournalLogicTest {
     class Guards {
         @Test
         void onlyNewestAdmittedIncarnationGetsRunRight() {
-            assertThat(append("vm|a", 1, 1, grants(1))).isInstanceOf(JournalReply.GuardRefused.class);
+            assertThat(append("vm|a", 1, 1, grants(1)))
+                    .isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("server|alpha", 1, 1, admits(1))).isEqualTo(DONE);
             assertThat(append("vm|a", 1, 1, grants(1))).isEqualTo(DONE);
             assertThat(append("server|alpha", 2, 1, admits(2))).isEqualTo(DONE);
-            assertThat(append("vm|a", 2, 1, grants(1))).isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("vm|a", 2, 1, grants(3))).isInstanceOf(JournalReply.GuardRefused.class);
+            assertThat(append("vm|a", 2, 1, grants(1)))
+                    .isInstanceOf(JournalReply.GuardRefused.class);
+            assertThat(append("vm|a", 2, 1, grants(3)))
+                    .isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("vm|a", 2, 1, grants(2))).isEqualTo(DONE);
         }
 
@@ -407,7 +414,8 @@ class JournalLogicTest {
             apply(new Command.RecordBoot("a", runA));
             var newRunOfB = UUID.randomUUID();
             apply(new Command.RecordBoot("b", newRunOfB));
-            assertThat(requestFounding("b", newRunOfB)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("b", newRunOfB))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
         }
     }
 }

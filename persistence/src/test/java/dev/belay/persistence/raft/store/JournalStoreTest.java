@@ -1,10 +1,10 @@
 package dev.belay.persistence.raft.store;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.belay.persistence.raft.TestVoters;
 import dev.belay.persistence.raft.codec.CommandCodec;
 import dev.belay.persistence.raft.codec.Query;
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,9 +1,9 @@
 package dev.belay.persistence.raft.voter;
 
-import dev.belay.persistence.raft.TestVoters;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.TestVoters;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
@@ -58,7 +58,8 @@ class AcknowledgedEntriesTest {
     private static final long NOTHING_COMMITTED = RaftLog.INVALID_LOG_INDEX;
 
     /** The reply to an append, and the state of the voter's log at the time of the reply. */
-    private record AppendOutcome(AppendEntriesReplyProto reply, long nextIndex, long flushedIndex) {}
+    private record AppendOutcome(
+            AppendEntriesReplyProto reply, long nextIndex, long flushedIndex) {}
 
     private final List<ServerSocket> unresponsiveSockets = new ArrayList<>();
     private RaftServer voter;
@@ -146,7 +147,8 @@ class AcknowledgedEntriesTest {
 
             var resentAppend = send("a", 1, firstIndex + 1, SMALL_BYTES);
 
-            assertThat(awaitSuccess(resentAppend).flushedIndex()).isGreaterThanOrEqualTo(firstIndex + 1);
+            assertThat(awaitSuccess(resentAppend).flushedIndex())
+                    .isGreaterThanOrEqualTo(firstIndex + 1);
             awaitSuccess(pendingAppend);
         }
     }
@@ -168,7 +170,8 @@ class AcknowledgedEntriesTest {
             boolean granted = grantsVoteTo("a", term + 1, lastEntry);
 
             boolean acknowledged =
-                    lateAppend.handle((outcome, _) -> outcome != null && isSuccess(outcome))
+                    lateAppend
+                            .handle((outcome, _) -> outcome != null && isSuccess(outcome))
                             .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             assertThat(granted && acknowledged).isFalse();
         }
@@ -236,13 +239,15 @@ class AcknowledgedEntriesTest {
                 .until(condition);
     }
 
-    private static AppendOutcome awaitSuccess(CompletableFuture<AppendOutcome> future) throws Exception {
+    private static AppendOutcome awaitSuccess(CompletableFuture<AppendOutcome> future)
+            throws Exception {
         var outcome = future.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         assertThat(isSuccess(outcome)).isTrue();
         return outcome;
     }
 
-    private CompletableFuture<AppendOutcome> send(String leader, long term, int firstIndex, int... sizes) {
+    private CompletableFuture<AppendOutcome> send(
+            String leader, long term, int firstIndex, int... sizes) {
         return send(request(leader, term, firstIndex, sizes));
     }
 
@@ -257,7 +262,8 @@ class AcknowledgedEntriesTest {
                                     public void onNext(AppendEntriesReplyProto reply) {
                                         long flushedIndex = log.getFlushIndex();
                                         outcome.complete(
-                                                new AppendOutcome(reply, log.getNextIndex(), flushedIndex));
+                                                new AppendOutcome(
+                                                        reply, log.getNextIndex(), flushedIndex));
                                     }
 
                                     @Override
@@ -274,7 +280,8 @@ class AcknowledgedEntriesTest {
         return outcome;
     }
 
-    private AppendEntriesRequestProto request(String leader, long term, int firstIndex, int... sizes) {
+    private AppendEntriesRequestProto request(
+            String leader, long term, int firstIndex, int... sizes) {
         var request =
                 AppendEntriesRequestProto.newBuilder()
                         .setServerRequest(requestHeader(leader))

@@ -62,7 +62,8 @@ class DurableAppendsTest {
         return response.get(1, TimeUnit.MINUTES);
     }
 
-    private static void assertFails(CompletableFuture<AppendEntriesReplyProto> response, String expectedMessage) {
+    private static void assertFails(
+            CompletableFuture<AppendEntriesReplyProto> response, String expectedMessage) {
         assertThatThrownBy(() -> get(response)).rootCause().hasMessageContaining(expectedMessage);
     }
 
@@ -132,7 +133,8 @@ class DurableAppendsTest {
     @Test
     void forwardsRejectionRegardlessOfTerm() throws Exception {
         term.set(TERM + 1);
-        var rejection = AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).build();
+        var rejection =
+                AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).build();
 
         assertThat(get(append(CompletableFuture.completedFuture(rejection)))).isEqualTo(rejection);
     }
@@ -147,7 +149,8 @@ class DurableAppendsTest {
         var competitors =
                 List.of(
                         startThread(() -> append(competitorStarted, addedToLog)),
-                        startThread(() -> appends.runBetweenAppends(() -> competitorStarted.complete(true))));
+                        startThread(() ->
+                                appends.runBetweenAppends(() -> competitorStarted.complete(true))));
 
         for (var competitor : competitors) {
             await().atMost(Duration.ofSeconds(60))
@@ -163,7 +166,8 @@ class DurableAppendsTest {
         assertThat(competitorStarted).isCompletedWithValue(true);
     }
 
-    private boolean append(CompletableFuture<Boolean> started, CompletableFuture<Boolean> addedToLog)
+    private boolean append(
+            CompletableFuture<Boolean> started, CompletableFuture<Boolean> addedToLog)
             throws IOException {
         var _ =
                 appends.append(

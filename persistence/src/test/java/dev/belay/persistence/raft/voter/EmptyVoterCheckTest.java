@@ -3,10 +3,10 @@ package dev.belay.persistence.raft.voter;
 import static dev.belay.persistence.raft.voter.EmptyVoterCheck.decide;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.persistence.raft.voter.EmptyVoterCheck.Completeness;
-import dev.belay.persistence.raft.voter.EmptyVoterCheck.PeerReport;
 import dev.belay.persistence.raft.store.VoterTable.Participation;
 import dev.belay.persistence.raft.store.VoterTable.Registration;
+import dev.belay.persistence.raft.voter.EmptyVoterCheck.Completeness;
+import dev.belay.persistence.raft.voter.EmptyVoterCheck.PeerReport;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -16,7 +16,8 @@ import org.junit.jupiter.api.Test;
  * applied its whole log yet.
  */
 class EmptyVoterCheckTest {
-    private static final PeerReport EMPTY_LOG = new PeerReport(Registration.UNREGISTERED, Completeness.NOTHING_STORED);
+    private static final PeerReport EMPTY_LOG =
+            new PeerReport(Registration.UNREGISTERED, Completeness.NOTHING_STORED);
     private static final PeerReport UNREGISTERED = completeReport(Participation.NONE, 0);
     private static final PeerReport REGISTERED = completeReport(Participation.TAKEN, 1);
     private static final PeerReport READMITTED = completeReport(Participation.READMITTED, 2);
@@ -39,19 +40,23 @@ class EmptyVoterCheckTest {
     void needsTwoReportsInGroupOfThree() {
         assertThat(decide(3, List.of(), false)).isEmpty();
         assertThat(decide(3, List.of(UNREGISTERED), false)).isEmpty();
-        assertThat(decide(3, List.of(UNREGISTERED, UNREGISTERED), false)).contains(Participation.NONE);
-        assertThat(decide(3, List.of(UNREGISTERED, REGISTERED), false)).contains(Participation.TAKEN);
+        assertThat(decide(3, List.of(UNREGISTERED, UNREGISTERED), false))
+                .contains(Participation.NONE);
+        assertThat(decide(3, List.of(UNREGISTERED, REGISTERED), false))
+                .contains(Participation.TAKEN);
     }
 
     @Test
     void needsThreeReportsInGroupOfFive() {
         assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED), false)).isEmpty();
-        assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, REGISTERED), false)).contains(Participation.TAKEN);
+        assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, REGISTERED), false))
+                .contains(Participation.TAKEN);
     }
 
     @Test
     void newestRegistrationWins() {
-        assertThat(decide(3, List.of(READMITTED, REGISTERED), false)).contains(Participation.READMITTED);
+        assertThat(decide(3, List.of(READMITTED, REGISTERED), false))
+                .contains(Participation.READMITTED);
         assertThat(decide(3, List.of(READMITTED, REGISTERED_AGAIN), false))
                 .contains(Participation.TAKEN);
     }
@@ -68,7 +73,8 @@ class EmptyVoterCheckTest {
     void peerWithNonEmptyLogIsNoEvidenceOfNewCluster() {
         assertThat(decide(3, List.of(UNREGISTERED), true)).isEmpty();
         assertThat(decide(5, List.of(UNREGISTERED, EMPTY_LOG), true)).isEmpty();
-        assertThat(decide(5, List.of(UNREGISTERED, EMPTY_LOG, EMPTY_LOG), true)).contains(Participation.NONE);
+        assertThat(decide(5, List.of(UNREGISTERED, EMPTY_LOG, EMPTY_LOG), true))
+                .contains(Participation.NONE);
     }
 
     @Test
@@ -85,8 +91,17 @@ class EmptyVoterCheckTest {
 
     @Test
     void partialReportCanProveParticipation() {
-        assertThat(decide(3, List.of(partialReport(REGISTERED)), true)).contains(Participation.TAKEN);
-        assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, UNREGISTERED, partialReport(REGISTERED)), false))
+        assertThat(decide(3, List.of(partialReport(REGISTERED)), true))
+                .contains(Participation.TAKEN);
+        assertThat(
+                        decide(
+                                5,
+                                List.of(
+                                        UNREGISTERED,
+                                        UNREGISTERED,
+                                        UNREGISTERED,
+                                        partialReport(REGISTERED)),
+                                false))
                 .contains(Participation.TAKEN);
     }
 

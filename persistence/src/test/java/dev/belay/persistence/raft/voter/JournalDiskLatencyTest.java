@@ -10,14 +10,18 @@ import org.junit.jupiter.api.io.TempDir;
 class JournalDiskLatencyTest {
     @Test
     void doesNotWarnAboutFastDisk() {
-        assertThat(JournalDiskLatency.slowDiskWarning(Path.of("/j"), JournalDiskLatency.MAX_FSYNC_LATENCY)).isEmpty();
+        assertThat(
+                        JournalDiskLatency.slowDiskWarning(
+                                Path.of("/j"), JournalDiskLatency.MAX_FSYNC_LATENCY))
+                .isEmpty();
     }
 
     @Test
     void slowDiskWarningIncludesLatencyAndAdvice() {
         assertThat(JournalDiskLatency.slowDiskWarning(Path.of("/j"), Duration.ofMillis(51)))
                 .hasValueSatisfying(warning ->
-                        assertThat(warning).contains("/j", "51 ms", "20 ms", "belay.node.data-dir"));
+                        assertThat(warning)
+                                .contains("/j", "51 ms", "20 ms", "belay.node.data-dir"));
     }
 
     @Test

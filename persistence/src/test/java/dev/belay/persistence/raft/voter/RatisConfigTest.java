@@ -23,8 +23,10 @@ class RatisConfigTest {
                         "127.0.0.1",
                         1);
 
-        assertRunsConcurrently(4, ThreadPool.serverCached(properties), ThreadPool.serverSize(properties));
-        assertRunsConcurrently(4, ThreadPool.clientCached(properties), ThreadPool.clientSize(properties));
+        assertRunsConcurrently(
+                4, ThreadPool.serverCached(properties), ThreadPool.serverSize(properties));
+        assertRunsConcurrently(
+                4, ThreadPool.clientCached(properties), ThreadPool.clientSize(properties));
         assertRunsConcurrently(
                 4,
                 GrpcConfigKeys.Server.asyncRequestThreadPoolCached(properties),
@@ -32,7 +34,8 @@ class RatisConfigTest {
     }
 
     /** The tasks meet at a barrier, so they finish only if each has its own thread. */
-    private static void assertRunsConcurrently(int taskCount, boolean cached, int size) throws Exception {
+    private static void assertRunsConcurrently(int taskCount, boolean cached, int size)
+            throws Exception {
         var barrier = new CyclicBarrier(taskCount);
         try (var pool = ConcurrentUtils.newThreadPoolWithMax(cached, size, "test")) {
             var futures = new ArrayList<Future<Integer>>();

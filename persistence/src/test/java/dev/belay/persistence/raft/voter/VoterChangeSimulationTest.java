@@ -55,7 +55,8 @@ class VoterChangeSimulationTest {
         boolean isAsUpToDateAs(Voter other) {
             long lastTerm = log.isEmpty() ? 0 : log.getLast().term();
             long otherLastTerm = other.log.isEmpty() ? 0 : other.log.getLast().term();
-            return lastTerm > otherLastTerm || (lastTerm == otherLastTerm && log.size() >= other.log.size());
+            return lastTerm > otherLastTerm
+                    || (lastTerm == otherLastTerm && log.size() >= other.log.size());
         }
 
         Set<Integer> writes() {
@@ -65,7 +66,8 @@ class VoterChangeSimulationTest {
         }
     }
 
-    private record LeaderResponse(long term, Set<Integer> visibleWrites, VoterConfiguration configuration) {}
+    private record LeaderResponse(
+            long term, Set<Integer> visibleWrites, VoterConfiguration configuration) {}
 
     /** A read in progress, as in {@link QuorumRead}. */
     private static final class Read {
@@ -118,7 +120,8 @@ class VoterChangeSimulationTest {
         writeCount = 0;
         completedReads = 0;
         read = new Read(Set.of());
-        voters[0].log.add(new Entry(0, 0, Optional.of(VoterConfiguration.of(addresses(Set.of(0))))));
+        voters[0].log.add(
+                new Entry(0, 0, Optional.of(VoterConfiguration.of(addresses(Set.of(0))))));
         var desiredVoters = Set.of(0);
         for (int step = 0; step < STEPS_PER_RUN; step++) {
             int voterIndex = pickVoter(random);
@@ -153,7 +156,11 @@ class VoterChangeSimulationTest {
      * Picks a random voter, preferring leaders because most actions have no effect on followers.
      */
     private int pickVoter(Random random) {
-        var leaders = IntStream.range(0, VOTER_COUNT).filter(i -> voters[i].leaderTerm > 0).boxed().toList();
+        var leaders =
+                IntStream.range(0, VOTER_COUNT)
+                        .filter(i -> voters[i].leaderTerm > 0)
+                        .boxed()
+                        .toList();
         return leaders.isEmpty() || random.nextInt(8) == 0
                 ? random.nextInt(VOTER_COUNT)
                 : leaders.get(random.nextInt(leaders.size()));
@@ -203,11 +210,13 @@ class VoterChangeSimulationTest {
         }
     }
 
-    private Optional<String> changeVoters(int voterIndex, Set<Integer> desiredVoters, Random random) {
+    private Optional<String> changeVoters(
+            int voterIndex, Set<Integer> desiredVoters, Random random) {
         var leader = voters[voterIndex];
         var configuration = leader.configuration();
         if (leader.leaderTerm > 0 && leader.isConfigurationCommitted()) {
-            VoterChangePlanner.nextVoters(configuration, addresses(desiredVoters), _ -> random.nextInt(5) > 0)
+            VoterChangePlanner.nextVoters(
+                            configuration, addresses(desiredVoters), _ -> random.nextInt(5) > 0)
                     .filter(nextVoters ->
                             nextVoters.keySet().stream()
                                     .filter(id -> !configuration.current().containsKey(id))
@@ -217,7 +226,9 @@ class VoterChangeSimulationTest {
                                     leader,
                                     Optional.of(
                                             new VoterConfiguration(
-                                                    leader.log.size(), nextVoters, configuration.current()))));
+                                                    leader.log.size(),
+                                                    nextVoters,
+                                                    configuration.current()))));
             if (configuration.current().size() == 1 && !isElectable(voterIndex)) {
                 return Optional.of("the former sole voter cannot be reelected after a crash");
             }
@@ -244,7 +255,9 @@ class VoterChangeSimulationTest {
      * votes only for members of its own configuration.
      */
     private boolean isElectable(int voterIndex) {
-        return voters[voterIndex].configuration().isMajority(id -> wouldVoteFor(voters[index(id)], voterIndex));
+        return voters[voterIndex]
+                .configuration()
+                .isMajority(id -> wouldVoteFor(voters[index(id)], voterIndex));
     }
 
     private boolean wouldVoteFor(Voter voter, int voterIndex) {
@@ -272,7 +285,8 @@ class VoterChangeSimulationTest {
             // Only an entry from the leader's own term commits the entries before it.
             if (leader.log.get(length - 1).term() == leader.leaderTerm
                     && leader.configuration()
-                            .isMajority(id -> hasReplicated(voters[index(id)], leader, requiredLength))) {
+                            .isMajority(id ->
+                                    hasReplicated(voters[index(id)], leader, requiredLength))) {
                 leader.committedLength = length;
                 leader.log.subList(0, length).stream()
                         .filter(entry -> entry.writeId() > 0)
@@ -300,14 +314,19 @@ class VoterChangeSimulationTest {
         var configuration = leader.configuration();
         committedVoterSets.add(configuration.allVoterIds());
         if (!configuration.previous().isEmpty()) {
-            append(leader, Optional.of(new VoterConfiguration(leader.log.size(), configuration.current(), Map.of())));
+            append(
+                    leader,
+                    Optional.of(
+                            new VoterConfiguration(
+                                    leader.log.size(), configuration.current(), Map.of())));
         } else if (!configuration.current().containsKey(id(List.of(voters).indexOf(leader)))) {
             leader.leaderTerm = 0;
         }
     }
 
     /** Delivers one voter's response to the read. The voter may pause or crash right afterward. */
-    private Optional<String> deliverReadResponse(int voterIndex, Function<Voter, VoterConfiguration> readQuorum) {
+    private Optional<String> deliverReadResponse(
+            int voterIndex, Function<Voter, VoterConfiguration> readQuorum) {
         var voter = voters[voterIndex];
         read.terms.put(voterIndex, voter.term);
         boolean isReady =
@@ -317,12 +336,15 @@ class VoterChangeSimulationTest {
         if (isReady) {
             var committedState = new Voter();
             committedState.log = voter.log.subList(0, voter.committedLength);
-            read.leaderResponses.add(new LeaderResponse(voter.leaderTerm, committedState.writes(), readQuorum.apply(voter)));
+            read.leaderResponses.add(
+                    new LeaderResponse(
+                            voter.leaderTerm, committedState.writes(), readQuorum.apply(voter)));
         }
         for (var response : read.leaderResponses) {
             if (response.configuration()
                     .isMajority(id ->
-                            read.terms.getOrDefault(index(id), Long.MAX_VALUE) <= response.term())) {
+                            read.terms.getOrDefault(index(id), Long.MAX_VALUE)
+                                    <= response.term())) {
                 completedReads++;
                 if (!response.visibleWrites().containsAll(read.expectedWrites)) {
                     return Optional.of("a read misses a write");

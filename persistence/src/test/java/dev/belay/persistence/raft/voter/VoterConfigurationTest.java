@@ -1,12 +1,12 @@
 package dev.belay.persistence.raft.voter;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.codec.QueryCodec;
 import dev.belay.persistence.raft.codec.WireReader;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -24,7 +24,8 @@ class VoterConfigurationTest {
 
     @Test
     void jointConfigurationNeedsOldAndNewMajority() {
-        var jointConfiguration = new VoterConfiguration(7, voters("a", "b", "d.3"), voters("a", "b", "c.2"));
+        var jointConfiguration =
+                new VoterConfiguration(7, voters("a", "b", "d.3"), voters("a", "b", "c.2"));
 
         assertThat(jointConfiguration.isMajority(Set.of("a", "b")::contains)).isTrue();
         assertThat(jointConfiguration.isMajority(Set.of("a", "d.3")::contains)).isFalse();
@@ -35,8 +36,11 @@ class VoterConfigurationTest {
 
     @Test
     void roundTripsThroughReadResponse() {
-        var jointConfiguration = new VoterConfiguration(7, voters("a", "b", "d.3"), voters("a", "b", "c.2"));
-        var response = ReadWithVotersCodec.decodeResponse(ReadWithVotersCodec.encodeResponse(jointConfiguration, new byte[] {1, 2}));
+        var jointConfiguration =
+                new VoterConfiguration(7, voters("a", "b", "d.3"), voters("a", "b", "c.2"));
+        var response =
+                ReadWithVotersCodec.decodeResponse(
+                        ReadWithVotersCodec.encodeResponse(jointConfiguration, new byte[] {1, 2}));
 
         assertThat(response.voters()).contains(jointConfiguration);
         assertThat(response.reply()).containsExactly(1, 2);
@@ -51,7 +55,10 @@ class VoterConfigurationTest {
 
         org.assertj.core.api.Assertions.assertThatThrownBy(() -> QueryCodec.decode(request))
                 .isInstanceOf(WireReader.MalformedException.class);
-        assertThat(ReadWithVotersCodec.decodeResponse(ReplyCodec.encode(new JournalReply.Malformed("?"))).voters())
+        assertThat(
+                        ReadWithVotersCodec.decodeResponse(
+                                        ReplyCodec.encode(new JournalReply.Malformed("?")))
+                                .voters())
                 .isEmpty();
     }
 
@@ -66,7 +73,8 @@ class VoterConfigurationTest {
             for (var to : subsets()) {
                 for (var deadVoters : subsets()) {
                     if (to.isEmpty()
-                            || !deadVoters.stream().allMatch(id -> from.contains(id) && !to.contains(id))
+                            || !deadVoters.stream()
+                                    .allMatch(id -> from.contains(id) && !to.contains(id))
                             || 2 * deadVoters.size() >= from.size()) {
                         continue;
                     }
@@ -84,8 +92,12 @@ class VoterConfigurationTest {
         while (!current.equals(to)) {
             var step =
                     VoterChangePlanner.nextVoters(
-                            VoterConfiguration.of(voters(current)), voters(to), id -> !deadVoters.contains(id));
-            assertThat(step).as("from %s via %s to %s with dead voters %s", from, current, to, deadVoters).isPresent();
+                            VoterConfiguration.of(voters(current)),
+                            voters(to),
+                            id -> !deadVoters.contains(id));
+            assertThat(step)
+                    .as("from %s via %s to %s with dead voters %s", from, current, to, deadVoters)
+                    .isPresent();
             var next = step.get().keySet();
             long retainedCount = next.stream().filter(current::contains).count();
             long addedCount = next.size() - retainedCount;
@@ -104,8 +116,12 @@ class VoterConfigurationTest {
         var soleVoter = VoterConfiguration.of(voters("a"));
         var threeVoters = voters("a", "b", "c.2");
 
-        assertThat(VoterChangePlanner.nextVoters(soleVoter, threeVoters, Set.of("a", "b")::contains)).isEmpty();
-        assertThat(VoterChangePlanner.nextVoters(soleVoter, threeVoters, _ -> true)).contains(voters("a", "b"));
+        assertThat(
+                        VoterChangePlanner.nextVoters(
+                                soleVoter, threeVoters, Set.of("a", "b")::contains))
+                .isEmpty();
+        assertThat(VoterChangePlanner.nextVoters(soleVoter, threeVoters, _ -> true))
+                .contains(voters("a", "b"));
         assertThat(
                         VoterChangePlanner.nextVoters(
                                 VoterConfiguration.of(threeVoters),
@@ -117,7 +133,10 @@ class VoterConfigurationTest {
     @Test
     void plannerWaitsWhileChangeIsInProgress() {
         var jointConfiguration = new VoterConfiguration(7, voters("a", "b"), voters("a"));
-        assertThat(VoterChangePlanner.nextVoters(jointConfiguration, voters("a", "b", "c.2"), _ -> true)).isEmpty();
+        assertThat(
+                        VoterChangePlanner.nextVoters(
+                                jointConfiguration, voters("a", "b", "c.2"), _ -> true))
+                .isEmpty();
     }
 
     private static List<Set<String>> subsets() {
