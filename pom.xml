@@ -161,7 +161,7 @@
         <artifactId>snakeyaml</artifactId>
         <version>2.7</version>
       </dependency>
-      <!-- The console's pages: one function from state to view, and names of users stay text in it. 7 kB of JavaScript. -->
+      <!-- Renders the console's pages from state, and escapes user input. 7 kB of JavaScript. -->
       <dependency>
         <groupId>org.mvnpm</groupId>
         <artifactId>lit-html</artifactId>
@@ -180,7 +180,7 @@
         <artifactId>uplot</artifactId>
         <version>1.6.30</version>
       </dependency>
-      <!-- Hashes of passwords (Argon2id), and certificates: Java makes neither. -->
+      <!-- Password hashing (Argon2id) and certificate creation, which the JDK does not offer. -->
       <dependency>
         <groupId>org.bouncycastle</groupId>
         <artifactId>bcprov-jdk18on</artifactId>
@@ -329,7 +329,7 @@
         <version>1.5.1</version>
         <scope>test</scope>
       </dependency>
-      <!-- What the API answers is what its OpenAPI document says, held by tests. -->
+      <!-- Lets tests validate API responses against the OpenAPI document. -->
       <dependency>
         <groupId>com.networknt</groupId>
         <artifactId>json-schema-validator</artifactId>

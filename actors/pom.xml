@@ -105,7 +105,7 @@
   </build>
 
   <profiles>
-    <!-- Mutation tests of what decides: deployment/setup/maven.sh -Pmutants -pl actors test-compile pitest:mutationCoverage; the report is in actors/target/pit-reports, docs/developer/explorer.md tells more. -->
+    <!-- Mutation tests of the decision logic: deployment/setup/maven.sh -Pmutants -pl actors test-compile pitest:mutationCoverage; the report is in actors/target/pit-reports. See docs/developer/explorer.md. -->
     <profile>
       <id>mutants</id>
       <build>
@@ -128,7 +128,7 @@
               <targetTests>
                 <param>dev.belay.decision.*</param>
               </targetTests>
-              <!-- The walks take seconds, for each mutant anew; what only they find is a gap in the examples. -->
+              <!-- WalkTest takes seconds per mutant, and would hide gaps in the example-based tests. -->
               <excludedTestClasses>
                 <param>dev.belay.decision.WalkTest</param>
               </excludedTestClasses>

@@ -44,7 +44,7 @@
   </dependencies>
   <build>
     <plugins>
-      <!-- target/lib of the repository: the class path of the launcher, jars only (the AOT cache wants no folders). -->
+      <!-- target/lib of the repository: the class path of the launcher, jars only (the AOT cache does not support directories). -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>

@@ -12,7 +12,7 @@
   <artifactId>belay-system-tests</artifactId>
   <name>Belay: tests across modules</name>
   <properties>
-    <!-- The explorer computes for long enough. -->
+    <!-- The explorer runs long enough to benefit from the optimizing JIT compiler. -->
     <belay.test.jit>-XX:TieredStopAtLevel=4</belay.test.jit>
   </properties>
   <dependencies>
@@ -91,7 +91,7 @@
       </testResource>
     </testResources>
     <plugins>
-      <!-- What only those need who measure and search. The launcher finds it there. -->
+      <!-- Copies the libraries that only the developer tools need to where the launcher finds them. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
@@ -141,7 +141,7 @@
       </activation>
       <build>
         <plugins>
-          <!-- The nodes of the lab start with the cache that the launcher's nodes have. -->
+          <!-- Lab nodes in tests use the same AOT cache as nodes that the launcher starts. -->
           <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>exec-maven-plugin</artifactId>
