@@ -40,6 +40,10 @@ public final class RouteTable extends AllDirectives {
      */
     private static final Set<String> CALLER_SCOPED_RESOURCES = Set.of("vms", "session", "tasks");
 
+    /** Uploads have their own limit, and an operator must be able to unblock a busy cluster. */
+    private static final Set<String> UNLIMITED_OPERATIONS =
+            Set.of(HttpApi.UPLOAD_OPERATION_ID, "confirmServerOff", "cancelTask");
+
     private static final List<Operation> OPERATIONS = loadOperations();
 
     private final Map<String, Function<HttpRequest, Route>> handlers = new HashMap<>();
@@ -112,11 +116,8 @@ public final class RouteTable extends AllDirectives {
                 operationId,
                 request -> {
                     Supplier<HttpResponse> work = () -> handler.apply(request);
-                    // Uploads bypass the group's concurrency limit, because they can take hours and
-                    // are limited separately.
                     var response =
-                            operationId.equals(HttpApi.UPLOAD_OPERATION_ID)
-                                    ? Handlers.start(work)
+                            UNLIMITED_OPERATIONS.contains(operationId) ? Handlers.start(work)
                                     : group.submit(work);
                     return completeWithFuture(
                             response.exceptionally(

@@ -58,7 +58,9 @@ record BackupStarter(
     @Override
     public CompletionStage<Reply<Source<ProgressLine, ?>>> start(
             VmState.Present vm, BackupParameters parameters, BackupOptions options) {
-        return Handlers.start(() -> startBlocking(vm, parameters, options));
+        // This is not a handler, because a frozen guest must not wait for other API requests.
+        return CompletableFuture.supplyAsync(
+                () -> startBlocking(vm, parameters, options), Thread::startVirtualThread);
     }
 
     private Reply<Source<ProgressLine, ?>> startBlocking(
