@@ -88,11 +88,10 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         }
         var creator = new VmCreator(api, caller);
         var validatedPlan =
-                Handlers.start(() -> {
-                    var loadedPlan = Handlers.await(plan);
+                plan.thenCompose(loadedPlan -> Handlers.start(() -> {
                     validate(loadedPlan, creator, stagingArea.server());
                     return loadedPlan;
-                });
+                }));
         var title =
                 "Import "
                         + FieldReader.toDisplayText(

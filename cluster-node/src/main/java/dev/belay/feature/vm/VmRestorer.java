@@ -60,6 +60,8 @@ public final class VmRestorer {
 
     private VmState commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
         var currentSpec = vm.vm().spec();
+        // Refuse before the preflight sends the specification to nodes that may not support it.
+        new HardwareResolver(creationHandler.reader()).requireSupported(spec);
         var preflight =
                 Handlers.start(() -> {
                     new DiskPreflight(creationHandler).checkRevert(vm, spec, restoredBytes);
