@@ -64,7 +64,7 @@ class SafetyRulesTest {
         }
     }
 
-    private static List<Path> sources() throws IOException {
+    static List<Path> sources() throws IOException {
         var sources = new ArrayList<Path>();
         for (var directory : sourceDirectories()) {
             try (var files = Files.walk(directory)) {
