@@ -222,8 +222,8 @@ class LivenessPortTest {
     })
     void startingNodeRepliesWithDefaultsAndRefusesMalformedRequests(String request, String reply)
             throws IOException {
-        try (var lifeline = open(ALPHA, 0);
-                var client = new Socket("127.0.0.1", lifeline.port())) {
+        try (var server = open(ALPHA, 0);
+                var client = new Socket("127.0.0.1", server.port())) {
             client.getOutputStream().write((request + "\n").getBytes(LivenessPort.ASCII));
             assertThat(LivenessPort.readLine(LivenessPort.reader(client)))
                     .startsWith("belay/1 " + reply);

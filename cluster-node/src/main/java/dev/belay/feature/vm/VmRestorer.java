@@ -61,6 +61,7 @@ public final class VmRestorer {
     private VmState commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
         var currentSpec = vm.vm().spec();
         // Refuse before the preflight sends the specification to nodes that may not support it.
+        creationHandler.refuseConflicts(spec, List.of());
         new HardwareResolver(creationHandler.reader()).requireSupported(spec);
         var preflight =
                 Handlers.start(() -> {

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Runs deployment/leash/test.sh, which has a test function for each guarantee of the watchdog
+ * Runs {@code deployment/leash/test.sh}, which has a test function for each guarantee of the watchdog
  * program.
  */
 @Tag("failover")
