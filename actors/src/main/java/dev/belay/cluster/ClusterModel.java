@@ -256,7 +256,7 @@ public final class ClusterModel implements AutoCloseable {
                 vmsWithStartOrder,
                 name,
                 state,
-                state instanceof Present present && !present.vm().spec().after().isEmpty());
+                state instanceof Present present && !present.spec().after().isEmpty());
         updateIndex(existingVms, name, state, true);
         updateIndex(activeVms, name, state, !VmPendingActions.isIdle(state));
         updateIndex(
@@ -474,7 +474,7 @@ public final class ClusterModel implements AutoCloseable {
                                 .toList());
         var dependencies =
                 vmsWithStartOrder.values().stream()
-                        .flatMap(vm -> vm.vm().spec().after().stream())
+                        .flatMap(vm -> vm.spec().after().stream())
                         .collect(Collectors.toSet());
         return StartOrder.withRelatedVms(
                 baseView, activeVms.values(), bootingVms::containsKey, dependencies);
@@ -505,8 +505,8 @@ public final class ClusterModel implements AutoCloseable {
         return activeVms.values().stream()
                 .filter(vm ->
                         vm instanceof VmState.Placing placing && placing.candidate().equals(server))
-                .filter(vm -> !state.reservations().containsKey(vm.vm().spec().name()))
-                .mapToInt(vm -> vm.vm().spec().memoryMiB())
+                .filter(vm -> !state.reservations().containsKey(vm.name()))
+                .mapToInt(vm -> vm.spec().memoryMiB())
                 .sum();
     }
 

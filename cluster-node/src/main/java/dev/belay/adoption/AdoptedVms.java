@@ -33,7 +33,7 @@ public final class AdoptedVms {
     static Map<String, VmSpec> specsByUuid(ClusterReader reader) {
         var specs = new HashMap<String, VmSpec>();
         for (var vm : reader.vms()) {
-            vm.vm().spec().adopted().ifPresent(domain -> specs.put(domain.uuid(), vm.vm().spec()));
+            vm.spec().adopted().ifPresent(domain -> specs.put(domain.uuid(), vm.spec()));
         }
         return specs;
     }

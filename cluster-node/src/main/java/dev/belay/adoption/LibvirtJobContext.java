@@ -71,7 +71,7 @@ public record LibvirtJobContext(
     }
 
     boolean hasVm(VmName name) {
-        return api.reader().vms().stream().anyMatch(vm -> vm.vm().spec().name().equals(name));
+        return api.reader().vms().stream().anyMatch(vm -> vm.name().equals(name));
     }
 
     void warn(String text) {

@@ -204,7 +204,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
         if (!(lookup.current()
                 && lookup.state() instanceof VmState.Stopped stopped
                 && stopped.vm().epoch().equals(vm.epoch())
-                && stopped.vm().spec().equals(vm.spec()))) {
+                && stopped.spec().equals(vm.spec()))) {
             throw LibvirtJobContext.refusal(
                     "The VM was started or changed meanwhile, or the cluster has no quorum. Stop it, and try again.");
         }

@@ -120,7 +120,7 @@ public record Caller(
 
     public List<VmSpec> accessibleVms(ClusterReader reader) {
         return reader.vms().stream()
-                .map(vm -> vm.vm().spec())
+                .map(vm -> vm.spec())
                 .filter(spec -> canAccess(spec.name()))
                 .toList();
     }

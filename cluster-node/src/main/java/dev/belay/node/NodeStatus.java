@@ -104,7 +104,7 @@ record NodeStatus(
                                 RunRights.current(vm)
                                         .filter(runRight -> runRight.server().equals(node.name()))
                                         .isPresent())
-                        .map(vm -> vm.vm().spec().name())
+                        .map(vm -> vm.name())
                         .toList(),
                 peerClocks.clockSkew(node.name()),
                 apiExposure.isOpen(node.name()),

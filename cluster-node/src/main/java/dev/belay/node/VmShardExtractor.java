@@ -68,7 +68,7 @@ final class VmShardExtractor
                         List.of(),
                         model.activeVms().values().stream()
                                 .filter(vm ->
-                                        shardId(vm.vm().spec().name().value()).equals(shardId))
+                                        shardId(vm.name().value()).equals(shardId))
                                 .noneMatch(this::isInBriefTransition))
                 : singleVmInfo(model.vm(new VmName(shardId)));
     }

@@ -133,7 +133,7 @@ final class BackupLauncher {
                         .find(runRight)
                         .filter(Replica::isRunning)
                         .orElseThrow(() -> startingOrStoppingError(runRight.vm()));
-        BackupParameters.unsupportedReason(replica.manifest().spec())
+        BackupParameters.unsupportedReason(replica.spec())
                 .ifPresent(reason -> {
                     throw new HypervisorException(reason, false);
                 });

@@ -132,7 +132,7 @@ public final class QemuHypervisor implements AutoCloseable {
                         () -> {
                             Takeover.announce(
                                     new PairQmp(runRight, replica::qmp),
-                                    replica.manifest().spec().nics().size());
+                                    replica.spec().nics().size());
                             return VmWorkQueue.voidResult();
                         });
             }

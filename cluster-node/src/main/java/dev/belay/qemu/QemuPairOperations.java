@@ -140,7 +140,7 @@ final class QemuPairOperations implements PairOperations {
         var replica = mirror.replica();
         if (purpose == PairPurpose.MIGRATION) {
             // The VM's ISOs may have changed since the mirror was created.
-            var spec = replica.manifest().spec().withCdroms(currentSpec.cdroms());
+            var spec = replica.spec().withCdroms(currentSpec.cdroms());
             context.specCheck().requireRunnable(context.diskCopies().withoutUnneededImages(spec));
             replica.saveManifest(replica.manifest().withSpec(spec));
             mirror.setAddress(
@@ -190,7 +190,7 @@ final class QemuPairOperations implements PairOperations {
             throws IOException {
         var replica = context.replicas().requireRunning(sync.primary());
         if (!address.isMirror()) {
-            requireLockstepSupport(replica.manifest().spec(), address.purpose());
+            requireLockstepSupport(replica.spec(), address.purpose());
             replica.media()
                     .replicationObstacle()
                     .or(replica.libvirt()::externalChangeWarning)
@@ -199,14 +199,14 @@ final class QemuPairOperations implements PairOperations {
                         // from the specification, so the two would not match.
                         throw new HypervisorException(reason, false);
                     });
-            if (replica.manifest().spec().adopted().isEmpty()) {
+            if (replica.spec().adopted().isEmpty()) {
                 prober.requireCompatible(replica, sync.secondary(), address.purpose());
             }
         }
         var access = new ReplicaAccess(context.settings(), replica);
         access.allowPeer(address);
         try (var ticket =
-                SyncTicket.of(context.bulkQueue(), replica.manifest().spec(), address.purpose())) {
+                SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
             return syncManager.run(sync, replica, address, ticket, progressListener);
         } finally {
             if (pairs.find(replica.runRight()).isEmpty()) {

@@ -236,7 +236,7 @@ final class QemuProber {
                 purpose == PairPurpose.MIGRATION
                         ? "so it cannot be live-migrated. Stop and start the VM instead."
                         : "so its secondary would not match. Stop and start the VM to restore lockstep.";
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         var peerQemu = installations.peerQemu(secondary, spec.firmware());
         var settings = installations.forNewVm().settings();
         var runningVersion = queryVersion(new PairQmp(replica.runRight(), replica::qmp));

@@ -234,7 +234,7 @@ final class QemuServerInspector implements ServerInspector {
         return context.replicas().all().stream()
                 .filter(Replica::isRunningOrExitUnreported)
                 .filter(replica -> replica.runRight().vm().equals(file.vm()))
-                .flatMap(replica -> replica.manifest().spec().disks().stream())
+                .flatMap(replica -> replica.spec().disks().stream())
                 .anyMatch(disk -> disk.name().equals(file.disk()));
     }
 

@@ -195,7 +195,7 @@ final class ReplicaLauncher {
         var copyTracker =
                 new StartupCopyTracker(
                         context.bulkQueue(),
-                        replica.manifest().spec(),
+                        replica.spec(),
                         attempt::throwIfDiskCopyCanceled);
         attempt.copyTracker = Optional.of(copyTracker);
         return new ReplicaStartSequence(

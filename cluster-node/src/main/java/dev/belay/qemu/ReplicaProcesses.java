@@ -33,7 +33,7 @@ record ReplicaProcesses(
     void start(Role role, List<String> command) throws IOException {
         var environment =
                 role == Role.QEMU
-                        ? QemuCommand.environment(replica.manifest().spec(), Instant.now())
+                        ? QemuCommand.environment(replica.spec(), Instant.now())
                         : List.<String>of();
         launchWatched(
                 role,

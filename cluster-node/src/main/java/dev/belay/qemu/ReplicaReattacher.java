@@ -170,7 +170,7 @@ final class ReplicaReattacher {
      */
     private void restoreIpv6Rules(Replica replica, boolean isLockstepPrimary) {
         for (int i = 0; i < replica.taps().size(); i++) {
-            var rule = Ipv6Rule.forStandaloneGuest(replica.manifest().spec().nics().get(i));
+            var rule = Ipv6Rule.forStandaloneGuest(replica.spec().nics().get(i));
             context.packetFilter()
                     .setIpv6(
                             replica.taps().get(i),

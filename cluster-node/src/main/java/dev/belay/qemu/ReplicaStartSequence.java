@@ -130,7 +130,7 @@ final class ReplicaStartSequence {
      */
     void run(DiskHistory history) throws IOException {
         runWithRollback(
-                replica.manifest().spec().runsOnXen()
+                replica.spec().runsOnXen()
                         ? () -> startOnXen(history)
                         : () -> startStandalone(history));
     }
@@ -185,7 +185,7 @@ final class ReplicaStartSequence {
 
     private void startStandalone(DiskHistory history) throws IOException {
         var runRight = replica.runRight();
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         abortCheck.run();
         // Set up storage and network in parallel. They are independent, and each spawns several
         // processes.
@@ -250,7 +250,7 @@ final class ReplicaStartSequence {
     }
 
     private void startOnXen(DiskHistory history) throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         // On Xen, the storage daemon needs root privileges to mount its exports.
         confined = false;
         abortCheck.run();
@@ -281,7 +281,7 @@ final class ReplicaStartSequence {
     }
 
     private void startLockstepSecondary(RunRight primary, DiskHistory history) throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         prepareForIncomingGuest(
                 (vmSpec, epoch) -> baseEpoch = disks.prepareSecondary(vmSpec, epoch, history),
                 allDiskIndexes(spec),
@@ -302,7 +302,7 @@ final class ReplicaStartSequence {
     }
 
     private void startMigrationTarget(RunRight primary, DiskHistory history) throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         prepareForIncomingGuest(
                 (vmSpec, epoch) -> baseEpoch = disks.prepareMigrationTarget(vmSpec, epoch, history),
                 DiskFiles.concurrentlyOpenableIndexes(spec),
@@ -321,7 +321,7 @@ final class ReplicaStartSequence {
     private void prepareForIncomingGuest(
             DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean comparedTrafficOnly)
             throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         abortCheck.run();
         Await.runConcurrently(
                 () -> {
@@ -358,7 +358,7 @@ final class ReplicaStartSequence {
 
     private void startMirror(RunRight primary, DiskHistory history) throws IOException {
         var runRight = replica.runRight();
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         abortCheck.run();
         startStorage(
                 runRight,
@@ -446,7 +446,7 @@ final class ReplicaStartSequence {
      * Applies each NIC's IPv6 and VLAN settings, since a reused tap may have had different ones.
      */
     private void configureNics() {
-        var nics = replica.manifest().spec().nics();
+        var nics = replica.spec().nics();
         for (int i = 0; i < nics.size(); i++) {
             var tap = replica.taps().get(i);
             packetFilter.setIpv6(tap, Ipv6Rule.forStandaloneGuest(nics.get(i)));
@@ -459,7 +459,7 @@ final class ReplicaStartSequence {
     }
 
     private Firmware firmware() {
-        return replica.manifest().spec().firmware();
+        return replica.spec().firmware();
     }
 
     private interface DiskPreparer {
@@ -530,7 +530,7 @@ final class ReplicaStartSequence {
      * @param remoteDiskSizes the sizes of the disks that the source still has open, by disk index
      */
     private QmpClient startTargetQemu(Map<Integer, Long> remoteDiskSizes) throws IOException {
-        return replica.manifest().spec().adopted().isPresent()
+        return replica.spec().adopted().isPresent()
                 ? startInLibvirt(true, remoteDiskSizes)
                 : startQemu(
                         PairCommand.migrationTargetArgs(
@@ -543,7 +543,7 @@ final class ReplicaStartSequence {
 
     private QmpClient startInLibvirt(boolean receivesMigration, Map<Integer, Long> remoteDiskSizes)
             throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         var arguments =
                 new ArrayList<String>(
                         receivesMigration ? List.of("-incoming", "defer") : List.of());
@@ -569,7 +569,7 @@ final class ReplicaStartSequence {
     private QmpClient startQemu(List<String> command) throws IOException {
         CloudInitSeedIso.write(replica);
         log.info("{} is starting with command line {}", replica.runRight(), command);
-        if (replica.manifest().spec().tpmDiskIndex().isPresent()) {
+        if (replica.spec().tpmDiskIndex().isPresent()) {
             startTpm(command.contains("-incoming"));
         }
         access.beforeQemuStart(confined);

@@ -31,7 +31,7 @@ public final class CompleteDiskCopies {
                             .<BackupJob.Disks>map(server ->
                                     new BackupJob.Offline(
                                             server,
-                                            s.vm().spec(),
+                                            s.spec(),
                                             s.vm().diskHistory().withoutOrphanedDisks()))
                             .toList();
             case VmState.Waiting _,
@@ -51,7 +51,7 @@ public final class CompleteDiskCopies {
     }
 
     public static String unavailableReason(VmState.Present vm) {
-        var name = vm.vm().spec().name();
+        var name = vm.name();
         return switch (vm) {
             case VmState.Syncing _ ->
                     "VM '%s' is syncing to another server; wait for the sync to finish"

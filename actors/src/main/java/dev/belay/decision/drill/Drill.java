@@ -216,7 +216,7 @@ public record Drill(
     }
 
     private static Optional<Present> find(VmName name, Collection<Present> vms) {
-        return vms.stream().filter(vm -> vm.vm().spec().name().equals(name)).findFirst();
+        return vms.stream().filter(vm -> vm.name().equals(name)).findFirst();
     }
 
     /**

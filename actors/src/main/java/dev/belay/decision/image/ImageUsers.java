@@ -13,7 +13,7 @@ public final class ImageUsers {
 
     public static List<VmName> of(ClusterImage image, Collection<Present> vms) {
         return vms.stream()
-                .map(vm -> vm.vm().spec())
+                .map(vm -> vm.spec())
                 .filter(spec -> spec.files().anyMatch(image.reference()::equals))
                 .map(VmSpec::name)
                 .toList();

@@ -39,7 +39,7 @@ public record NodeRemovalCheck(
         var dependentVms =
                 vms.stream()
                         .filter(vm -> vm.vm().isUpToDateOnlyOn(name))
-                        .map(vm -> vm.vm().spec().name().value())
+                        .map(vm -> vm.name().value())
                         .sorted()
                         .toList();
         return dependentVms.isEmpty()

@@ -59,7 +59,7 @@ final class Concerns {
     }
 
     private static VmName name(Present vm) {
-        return vm.vm().spec().name();
+        return vm.name();
     }
 
     private static List<RootCause> causes(ObservedCluster cluster) {

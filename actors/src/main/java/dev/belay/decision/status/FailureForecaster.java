@@ -48,8 +48,8 @@ import java.util.Optional;
  */
 public final class FailureForecaster {
     private static final Comparator<Present> PLACEMENT_ORDER =
-            Comparator.comparingInt((Present vm) -> -vm.vm().spec().priority())
-                    .thenComparing(vm -> vm.vm().spec().name().value());
+            Comparator.comparingInt((Present vm) -> -vm.spec().priority())
+                    .thenComparing(vm -> vm.name().value());
 
     private final ObservedNode node;
     private final ObservedCluster cluster;
@@ -94,7 +94,7 @@ public final class FailureForecaster {
                 .filter(vm -> vm.vm().shouldRun())
                 .map(vm ->
                         new VmForecast(
-                                vm.vm().spec().name(),
+                                vm.name(),
                                 Outcome.STANDS_STILL,
                                 Optional.empty(),
                                 Optional.empty(),
@@ -173,7 +173,7 @@ public final class FailureForecaster {
 
     private boolean isFencingFutile() {
         var states = new HashMap<VmName, VmState>();
-        cluster.vms().forEach(vm -> states.put(vm.vm().spec().name(), vm));
+        cluster.vms().forEach(vm -> states.put(vm.name(), vm));
         return ServerState.live(node.state())
                 .filter(live ->
                         UnreachablePairs.hostsOnlyUnreachablePairs(
@@ -207,7 +207,7 @@ public final class FailureForecaster {
     }
 
     private VmForecast forecastVm(Present vm) {
-        var name = vm.vm().spec().name();
+        var name = vm.name();
         VmState next = vm;
         // The surviving member of a lockstep pair detects the failure first.
         if (vm instanceof Lockstep pair) {
@@ -226,7 +226,7 @@ public final class FailureForecaster {
         }
         boolean waitsForDependencies =
                 next instanceof VmState.Waiting
-                        && !StartOrder.pendingDependencies(vm.vm().spec(), simulatedView).isEmpty();
+                        && !StartOrder.pendingDependencies(vm.spec(), simulatedView).isEmpty();
         if (waitsForDependencies) {
             next = step(next, new VmInput.PriorityWaitElapsed(vm.vm().epoch()));
         }
@@ -258,7 +258,7 @@ public final class FailureForecaster {
                                                 ? StartOrder.BOOT_TIME.toMillis()
                                                 : 0)),
                 VmExplanation.of(next, simulatedView)
-                        + remarks(vm.vm().spec(), finalServer, restarts && waitsForDependencies));
+                        + remarks(vm.spec(), finalServer, restarts && waitsForDependencies));
     }
 
     private String remarks(
@@ -288,8 +288,8 @@ public final class FailureForecaster {
                     simulatedView
                             .with(
                                     target.withFreeMemory(
-                                            target.freeMiB() - placing.vm().spec().memoryMiB()))
-                            .withBooting(placing.vm().spec().name(), target.name());
+                                            target.freeMiB() - placing.spec().memoryMiB()))
+                            .withBooting(placing.name(), target.name());
         }
         if (next instanceof Starting starting) {
             next = step(next, new VmInput.ReplicaStarted(starting.runRight(), "", List.of()));

@@ -34,7 +34,7 @@ public record ObservedCluster(
 
     public Map<VmName, VmCondition> conditions() {
         var result = new LinkedHashMap<VmName, VmCondition>();
-        vms.forEach(vm -> result.put(vm.vm().spec().name(), VmCondition.of(vm, view)));
+        vms.forEach(vm -> result.put(vm.name(), VmCondition.of(vm, view)));
         return result;
     }
 }

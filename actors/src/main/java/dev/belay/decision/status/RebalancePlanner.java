@@ -53,7 +53,7 @@ public final class RebalancePlanner {
                                                 == VmExplanation.Protection.PROTECTED)
                         .sorted(
                                 Comparator.comparingInt(
-                                        (VmState.Present vm) -> -vm.vm().spec().memoryMiB()))
+                                        (VmState.Present vm) -> -vm.spec().memoryMiB()))
                         .toList();
         candidates.forEach(vm -> planner.considerMigration(vm, false));
         // Skip lockstep VMs when balancing memory. They use memory on both of their servers,
@@ -65,7 +65,7 @@ public final class RebalancePlanner {
     }
 
     private void considerMigration(VmState.Present vm, boolean balanceMemory) {
-        var spec = vm.vm().spec();
+        var spec = vm.spec();
         if (migrations.size() >= MAX_MIGRATIONS
                 || migrations.stream().anyMatch(migration -> migration.vm().equals(spec.name()))) {
             return;
@@ -132,14 +132,14 @@ public final class RebalancePlanner {
         var view = cluster.view();
         var colocatedVms =
                 cluster.vms().stream()
-                        .filter(vm -> vm.vm().spec().placement().apart().isPresent())
+                        .filter(vm -> vm.spec().placement().apart().isPresent())
                         .filter(vm ->
                                 RunRights.current(vm)
                                         .filter(runRight ->
                                                 hasBetterServer(
-                                                        vm.vm().spec(), runRight.server(), view))
+                                                        vm.spec(), runRight.server(), view))
                                         .isPresent())
-                        .map(vm -> vm.vm().spec().name())
+                        .map(vm -> vm.name())
                         .toList();
         return Optional.of(colocatedVms)
                 .filter(names -> !names.isEmpty())

@@ -86,7 +86,7 @@ record RootCause(
     }
 
     private static boolean isAllowedOn(Present vm, ServerName server) {
-        return vm.vm().spec().placement().allows(server);
+        return vm.spec().placement().allows(server);
     }
 
     Concern toConcern(
@@ -103,7 +103,7 @@ record RootCause(
                         .map(vm ->
                                 " VM %s: %s"
                                         .formatted(
-                                                vm.vm().spec().name(), VmExplanation.of(vm, view)))
+                                                vm.name(), VmExplanation.of(vm, view)))
                         .collect(Collectors.joining());
         return new Concern(
                 kind.name().toLowerCase(java.util.Locale.ROOT) + "/" + subject,
@@ -134,7 +134,7 @@ record RootCause(
     static List<VmName> vmNames(
             List<Present> vms, Map<VmName, VmCondition> conditions, boolean selectDown) {
         return vms.stream()
-                .map(vm -> vm.vm().spec().name())
+                .map(vm -> vm.name())
                 .filter(vm -> conditions.getOrDefault(vm, VmCondition.OFF).isDown() == selectDown)
                 .toList();
     }

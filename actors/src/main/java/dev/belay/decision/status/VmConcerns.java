@@ -51,7 +51,7 @@ final class VmConcerns {
     private static Concern concern(
             String explanation, List<Present> vms, Map<VmName, VmCondition> conditions) {
         var firstVm = vms.getFirst();
-        var names = vms.stream().map(vm -> vm.vm().spec().name()).toList();
+        var names = vms.stream().map(vm -> vm.name()).toList();
         var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
         var urgency = urgency(firstVm);
         return new Concern(
@@ -73,7 +73,7 @@ final class VmConcerns {
     /** Reports VMs whose definition was edited directly in libvirt, bypassing Belay. */
     static List<Concern> libvirtEditConcerns(Collection<Present> vms, ClusterView view) {
         return vms.stream()
-                .map(vm -> vm.vm().spec())
+                .map(vm -> vm.spec())
                 .flatMap(spec ->
                         StartReadiness.notice(spec, view).stream()
                                 .map(edit ->
@@ -87,7 +87,7 @@ final class VmConcerns {
     }
 
     static Concern shutdownConcern(Present vm, ClusterView view) {
-        var name = vm.vm().spec().name();
+        var name = vm.name();
         return new Concern(
                 "stopping/" + name,
                 Kind.VM,

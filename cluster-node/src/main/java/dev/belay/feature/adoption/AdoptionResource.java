@@ -110,7 +110,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
             String name, HttpRequest request, String titlePrefix, VmTask task) {
         QueryParameters.of(request);
         var state = VmResource.find(api, VmResource.parseName(name));
-        if (state.vm().spec().adopted().isEmpty()) {
+        if (state.spec().adopted().isEmpty()) {
             throw conflict(
                     "VM '%s' was not adopted from libvirt.".formatted(name),
                     "Use belay vm change or belay vm delete.");
@@ -123,7 +123,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
         return startJob(
                 request,
                 titlePrefix + name,
-                Optional.of(state.vm().spec().name()),
+                Optional.of(state.name()),
                 context -> task.run(context, state.vm()));
     }
 

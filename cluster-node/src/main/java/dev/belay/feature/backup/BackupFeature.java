@@ -49,7 +49,7 @@ public final class BackupFeature {
 
     private static BackupService withTaskTracking(BackupService backups, TaskRegistry tasks) {
         return (vm, parameters, options) -> {
-            var name = vm.vm().spec().name();
+            var name = vm.name();
             var title = "Scheduled backup of " + name;
             return backups.start(vm, parameters, options)
                     .thenApply(startReply ->

@@ -52,7 +52,7 @@ final class BackupParametersFactory {
         return reader.vms().stream()
                 .flatMap(vm ->
                         Stream.concat(
-                                vm.vm().diskHistory().withoutUnneededImages(vm.vm().spec()).files(),
+                                vm.vm().diskHistory().withoutUnneededImages(vm.spec()).files(),
                                 vm.vm().intent().revert().stream()
                                         .flatMap(revert -> revert.spec().files())))
                 .map(path -> String.valueOf(Path.of(path).getParent()))

@@ -89,7 +89,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     }
 
     private static void requireBackupSupport(Present vm) {
-        BackupParameters.unsupportedReason(vm.vm().spec())
+        BackupParameters.unsupportedReason(vm.spec())
                 .ifPresent(reason -> {
                     throw new ProblemException(
                             Problem.Code.CONFLICT,

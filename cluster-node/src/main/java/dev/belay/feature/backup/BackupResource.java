@@ -86,7 +86,7 @@ final class BackupResource implements Resource {
                                 state,
                                 BackupParametersFactory.create(
                                         reader,
-                                        state.vm().spec(),
+                                        state.spec(),
                                         targetDirectory,
                                         keepCount,
                                         Instant.now()),

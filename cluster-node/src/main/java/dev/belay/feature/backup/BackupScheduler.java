@@ -77,7 +77,7 @@ final class BackupScheduler {
     private Optional<Present> findVmWithCompleteDisks(VmName name) {
         return reader.vms().stream()
                 .filter(vm ->
-                        vm.vm().spec().name().equals(name) && !CompleteDiskCopies.of(vm).isEmpty())
+                        vm.name().equals(name) && !CompleteDiskCopies.of(vm).isEmpty())
                 .findFirst();
     }
 

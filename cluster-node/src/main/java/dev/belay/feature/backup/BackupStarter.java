@@ -65,7 +65,7 @@ record BackupStarter(
 
     private Reply<Source<ProgressLine, ?>> startBlocking(
             VmState.Present vm, BackupParameters parameters, BackupOptions options) {
-        var spec = vm.vm().spec();
+        var spec = vm.spec();
         boolean isStopped = vm instanceof VmState.Stopped;
         boolean isClusterUpgrading = reader.versionRefusal(JOBS_MIN_CLUSTER_VERSION).isPresent();
         var diskCopies = CompleteDiskCopies.of(vm);

@@ -45,12 +45,12 @@ record FileSystemFreeze(
             VmState.Present vm,
             boolean isScheduled,
             Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
-        var guestTimeout = vm.vm().spec().guestOs().freezeTimeout();
+        var guestTimeout = vm.spec().guestOs().freezeTimeout();
         var timeout =
                 isScheduled || guestTimeout.compareTo(MANUAL_BACKUP_TIMEOUT) < 0
                         ? guestTimeout
                         : MANUAL_BACKUP_TIMEOUT;
-        if (!vm.vm().spec().guestAgent()) {
+        if (!vm.spec().guestAgent()) {
             return startBackup.get();
         }
         if (!(vm instanceof VmState.Running)) {

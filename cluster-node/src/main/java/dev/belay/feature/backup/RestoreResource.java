@@ -143,7 +143,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var name = VmResource.parseName(text);
         BackupResource.requireAccessToAllVms(Caller.of(request));
         if (api.reader().vms().stream()
-                .anyMatch(existing -> existing.vm().spec().name().equals(name))) {
+                .anyMatch(existing -> existing.name().equals(name))) {
             throw new ProblemException(
                     Problem.Code.NAME_TAKEN,
                     "A VM named '%s' already exists. Nothing was changed.".formatted(name),

@@ -59,7 +59,7 @@ final class ImageSync {
 
     private Set<String> filesUsedByVms() {
         return node.reader().vms().stream()
-                .flatMap(vm -> vm.vm().spec().files())
+                .flatMap(vm -> vm.spec().files())
                 .collect(Collectors.toSet());
     }
 

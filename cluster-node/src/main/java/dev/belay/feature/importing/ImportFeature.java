@@ -45,7 +45,7 @@ public final class ImportFeature {
                                     .map(vm ->
                                             vm.vm()
                                                     .diskHistory()
-                                                    .withoutUnneededImages(vm.vm().spec()))
+                                                    .withoutUnneededImages(vm.spec()))
                                     .flatMap(VmSpec::files)
                                     .toList(),
                     System.nanoTime());

@@ -133,7 +133,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                     "Save the output of --print, add a disk to it, and run belay vm create -f.");
         }
         for (var vm : api.reader().vms()) {
-            var name = vm.vm().spec().name();
+            var name = vm.name();
             if (plan.vms().stream().anyMatch(imported -> imported.spec().name().equals(name))) {
                 throw new ProblemException(
                         Problem.Code.NAME_TAKEN,

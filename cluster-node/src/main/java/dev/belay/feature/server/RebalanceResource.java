@@ -54,7 +54,7 @@ record RebalanceResource(ApiContext api) implements Resource {
         QueryParameters.of(request);
         var accessibleVms =
                 api.reader().vms().stream()
-                        .filter(vm -> Caller.of(request).canAccess(vm.vm().spec().name()))
+                        .filter(vm -> Caller.of(request).canAccess(vm.name()))
                         .toList();
         return api.respondWith(
                 RebalancePlanner.propose(accessibleVms, api.reader().view(), Instant.now()));
@@ -121,7 +121,7 @@ record RebalanceResource(ApiContext api) implements Resource {
             var view = api.reader().view();
             var vm =
                     api.reader().vms().stream()
-                            .filter(candidate -> candidate.vm().spec().name().equals(name))
+                            .filter(candidate -> candidate.name().equals(name))
                             .findFirst()
                             .orElseThrow(() -> abortError(name, "It was deleted"));
             boolean isOnTarget =

@@ -172,7 +172,7 @@ record ServerResource(
                         RunRights.secondary(vm)
                                 .filter(runRight -> runRight.server().equals(node.name()))
                                 .isPresent())
-                .map(vm -> vm.vm().spec().name())
+                .map(vm -> vm.name())
                 .toList();
     }
 }

@@ -41,7 +41,7 @@ public final class ClusterObserver {
         return new ObservedCluster(
                 view,
                 reader.vms().stream()
-                        .filter(vm -> caller.canAccess(vm.vm().spec().name()))
+                        .filter(vm -> caller.canAccess(vm.name()))
                         .toList(),
                 nodes.stream()
                         .sorted(Comparator.comparing(node -> node.name().value()))

@@ -348,7 +348,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
     }
 
     private static String name(Present vm) {
-        return vm.vm().spec().name().value();
+        return vm.name().value();
     }
 
     private static GaugeDataPointSnapshot vmInfo(Present vm) {
@@ -357,7 +357,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                 "vm",
                 name(vm),
                 "level",
-                vm.vm().spec().level().name().toLowerCase(Locale.ROOT),
+                vm.spec().level().name().toLowerCase(Locale.ROOT),
                 "server",
                 RunRights.current(vm).map(runRight -> runRight.server().value()).orElse(""),
                 "second",

@@ -141,7 +141,7 @@ final class OverviewResource implements Resource {
                                 VmSummary.of(
                                         vm,
                                         conditions.getOrDefault(
-                                                vm.vm().spec().name(), VmCondition.OFF)))
+                                                vm.name(), VmCondition.OFF)))
                         .toList(),
                 OverviewView.recentFailovers(visibleCluster.vms()));
     }

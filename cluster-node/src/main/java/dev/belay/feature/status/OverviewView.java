@@ -68,7 +68,7 @@ public record OverviewView(
             Optional<Integer> percent,
             List<String> tags) {
         static VmSummary of(Present state, VmCondition condition) {
-            var spec = state.vm().spec();
+            var spec = state.spec();
             return new VmSummary(
                     spec.name(),
                     spec.level(),
@@ -116,7 +116,7 @@ public record OverviewView(
                 .flatMap(state ->
                         Stream.concat(state.vm().reports().stream(), state.vm().failover().stream())
                                 .map(failover ->
-                                        FailoverSummary.of(state.vm().spec().name(), failover)))
+                                        FailoverSummary.of(state.name(), failover)))
                 .sorted(Comparator.comparing(FailoverSummary::startedAt).reversed())
                 .limit(MAX_RECENT_FAILOVERS)
                 .toList();

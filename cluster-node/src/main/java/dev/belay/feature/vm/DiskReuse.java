@@ -138,14 +138,14 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
     static Optional<String> unusedDisksWarning(
             VmState state, Map<ServerName, List<DiskFile>> files) {
         return state instanceof VmState.Present present
-                        && !present.vm().spec().mirroredDiskIndexes().isEmpty()
+                        && !present.spec().mirroredDiskIndexes().isEmpty()
                 ? present.vm().diskHistory().orphanedDisks().stream()
                         .filter(orphans -> !orphans.detached())
                         .filter(orphans ->
-                                mayStillExist(present.vm().spec().name(), orphans, files))
+                                mayStillExist(present.name(), orphans, files))
                         .findFirst()
                         .filter(_ -> present.vm().diskHistory().inheritedEpochs().isEmpty())
-                        .map(orphans -> unusedDisksWarning(present.vm().spec(), orphans))
+                        .map(orphans -> unusedDisksWarning(present.spec(), orphans))
                 : Optional.empty();
     }
 

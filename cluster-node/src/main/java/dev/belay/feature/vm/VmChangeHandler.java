@@ -101,7 +101,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     private HttpResponse change(Present vm, VmSpec requested) {
-        var current = vm.vm().spec();
+        var current = vm.spec();
         var desired = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
         if (!desired.after().equals(current.after())) {
             creationHandler.refuseCircularStartOrder(desired, List.of());
@@ -137,7 +137,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     private void requireIsos(Present vm, VmSpec spec) {
         var newIsos =
                 spec.cdroms().stream()
-                        .filter(drive -> !vm.vm().spec().cdroms().contains(drive))
+                        .filter(drive -> !vm.spec().cdroms().contains(drive))
                         .flatMap(drive -> drive.image().stream())
                         .toList();
         var server = RunRights.current(vm).map(RunRight::server);

@@ -170,7 +170,7 @@ record VmCreationHandler(
 
     private Optional<VmSpec> findSpec(VmName name) {
         return reader.vms().stream()
-                .map(vm -> vm.vm().spec())
+                .map(vm -> vm.spec())
                 .filter(spec -> spec.name().equals(name))
                 .findFirst();
     }
@@ -181,7 +181,7 @@ record VmCreationHandler(
             return;
         }
         var names =
-                existingVms.stream().map(vm -> vm.vm().spec().name()).collect(Collectors.toSet());
+                existingVms.stream().map(vm -> vm.name()).collect(Collectors.toSet());
         if (names.size() + requested.stream().filter(vm -> !names.contains(vm.name())).count()
                 > maxVms) {
             throw new ProblemException(
@@ -236,7 +236,7 @@ record VmCreationHandler(
      * this node's view.
      */
     private Optional<Present> findExisting(VmSpec spec) {
-        return reader.vms().stream().noneMatch(vm -> vm.vm().spec().name().equals(spec.name()))
+        return reader.vms().stream().noneMatch(vm -> vm.name().equals(spec.name()))
                 ? Optional.empty()
                 : lookUp(spec.name());
     }
@@ -305,7 +305,7 @@ record VmCreationHandler(
 
     void refuseCircularStartOrder(VmSpec spec, List<VmSpec> batch) {
         var otherSpecs =
-                Stream.concat(reader.vms().stream().map(vm -> vm.vm().spec()), batch.stream());
+                Stream.concat(reader.vms().stream().map(vm -> vm.spec()), batch.stream());
         StartOrder.findCycle(spec, otherSpecs)
                 .ifPresent(cycle -> {
                     var names =
@@ -338,7 +338,7 @@ record VmCreationHandler(
 
     private List<String> warnings(
             VmSpec spec, List<VmSpec> batch, Map<ServerName, EligibilityReport> reports) {
-        var otherSpecs = reader.vms().stream().map(other -> other.vm().spec());
+        var otherSpecs = reader.vms().stream().map(other -> other.spec());
         return Stream.of(
                         AddressConflicts.warnings(
                                 spec, Stream.concat(otherSpecs, batch.stream()), caller),

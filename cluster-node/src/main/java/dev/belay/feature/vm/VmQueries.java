@@ -102,7 +102,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                         vm,
                         replyTo ->
                                 new ServerQueryHandler.GetLockstepStatistics(
-                                        vm.vm().spec().name(), replyTo));
+                                        vm.name(), replyTo));
         return reply.flatMap(ServerQueryHandler.LockstepStatisticsResponse::statistics);
     }
 
@@ -111,7 +111,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
      * the guest agent does not correct the clock.
      */
     Optional<Duration> clockLag(Present vm) {
-        var spec = vm.vm().spec();
+        var spec = vm.spec();
         if (!spec.guestAgent()
                 || reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION).isPresent()) {
             return Optional.empty();
@@ -178,7 +178,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                                 servers.reachableServers(),
                                 replyTo ->
                                         new ServerQueryHandler.ReadConsole(
-                                                vm.vm().spec().name(), replyTo),
+                                                vm.name(), replyTo),
                                 CONSOLE_TIMEOUT));
         var logs = new HashMap<ServerName, ConsoleLog>();
         replies.forEach((server, reply) -> reply.log().ifPresent(log -> logs.put(server, log)));
@@ -187,7 +187,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     /** Opens a stream to the guest, on whichever server runs it. */
     public CompletionStage<Reply<GuestStreams>> open(Present vm, GuestEndpoint endpoint) {
-        var name = vm.vm().spec().name();
+        var name = vm.name();
         var runRight =
                 RunRights.current(vm)
                         .filter(candidate ->
@@ -196,8 +196,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         var refusal =
                 reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION)
                         .or(() ->
-                                vm.vm()
-                                        .spec()
+                                vm.spec()
                                         .adopted()
                                         .map(_ ->
                                                 "libvirt has the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
@@ -210,7 +209,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                         replyTo ->
                                 new ServerQueryHandler.OpenGuestEndpoint(name, endpoint, replyTo),
                         endpoint == GuestEndpoint.FILES
-                                ? vm.vm().spec().guestOs().freezeTimeout()
+                                ? vm.spec().guestOs().freezeTimeout()
                                 : Duration.ZERO);
     }
 

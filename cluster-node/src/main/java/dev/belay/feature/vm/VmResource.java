@@ -142,7 +142,7 @@ public final class VmResource {
         QueryParameters.of(request);
         var vms =
                 reader.vms().stream()
-                        .filter(vm -> caller.canAccess(vm.vm().spec().name()))
+                        .filter(vm -> caller.canAccess(vm.name()))
                         .toList();
         var pendingTransfers = Handlers.start(() -> queries.transfers(vms));
         var progress = queries.progressEstimates(vms);
@@ -308,7 +308,7 @@ public final class VmResource {
     private HttpResponse delete(String name, HttpRequest request) {
         if (caller.permissions().role() != Role.ADMIN
                 && reader.vms().stream()
-                        .map(vm -> vm.vm().spec())
+                        .map(vm -> vm.spec())
                         .anyMatch(spec ->
                                 spec.name().value().equals(name) && spec.adopted().isPresent())) {
             throw new ProblemException(
@@ -417,9 +417,9 @@ public final class VmResource {
                                     present.vm().desired() == DesiredState.STOPPED
                                             && (!kill || present instanceof VmState.Stopped);
                             case VmInput.SetProtectionLevel(var level) ->
-                                    present.vm().spec().level() == level;
+                                    present.spec().level() == level;
                             case VmInput.ChangeSpec(var spec, _) ->
-                                    present.vm().spec().equals(spec);
+                                    present.spec().equals(spec);
                             case VmInput.Migrate(var to) -> isOnOrMigratingTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,

@@ -40,7 +40,7 @@ public final class VmRestorer {
      * @return a warning if the revert detaches disks
      */
     public Optional<String> revert(VmState.Present vm, ObjectNode savedSpec, long restoredBytes) {
-        var currentSpec = vm.vm().spec();
+        var currentSpec = vm.spec();
         var spec =
                 revertedSpec(currentSpec, SpecBody.parse(jsonEntity(savedSpec)).specs().getFirst());
         requireSameDisksIfAdopted(currentSpec, spec);
@@ -59,7 +59,7 @@ public final class VmRestorer {
     }
 
     private VmState commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
-        var currentSpec = vm.vm().spec();
+        var currentSpec = vm.spec();
         // Refuse before the preflight sends the specification to nodes that may not support it.
         creationHandler.refuseConflicts(spec, List.of());
         new HardwareResolver(creationHandler.reader()).requireSupported(spec);

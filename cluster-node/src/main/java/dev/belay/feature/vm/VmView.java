@@ -225,7 +225,7 @@ public record VmView(
                                 Optional.ofNullable(
                                                 cluster.estimates()
                                                         .remainingSyncTimes()
-                                                        .get(syncing.vm().spec().name()))
+                                                        .get(syncing.name()))
                                         .map(Duration::toSeconds)))
                 : Optional.empty();
     }

@@ -98,7 +98,7 @@ final class SnapshotHandle {
 
     /** Removes a snapshot left by an earlier node process, unless a new backup starts first. */
     static void removeStale(Replica replica, BooleanSupplier isNewBackupRunning) {
-        var diskIndexes = replica.manifest().spec().mirroredDiskIndexes();
+        var diskIndexes = replica.spec().mirroredDiskIndexes();
         if (!diskIndexes.isEmpty()) {
             var staleSnapshot = new DiskSnapshot(replica::storageQmp, diskIndexes);
             Thread.ofPlatform()

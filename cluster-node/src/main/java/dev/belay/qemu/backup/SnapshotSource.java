@@ -46,7 +46,7 @@ public final class SnapshotSource implements BackupSource {
         this.executor = executor;
         snapshot =
                 new DiskSnapshot(
-                        replica::storageQmp, replica.manifest().spec().mirroredDiskIndexes());
+                        replica::storageQmp, replica.spec().mirroredDiskIndexes());
         handle = new SnapshotHandle(settings, replica, snapshot, abortReason::complete, onRelease);
     }
 
@@ -68,7 +68,7 @@ public final class SnapshotSource implements BackupSource {
         snapshot.prepare(scratchFile);
         executor.run(snapshot::take);
         snapshot.addExports();
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         return spec.mirroredDiskIndexes().stream()
                 .collect(
                         Collectors.toMap(
@@ -127,7 +127,7 @@ public final class SnapshotSource implements BackupSource {
 
     @Override
     public int priority() {
-        return replica.manifest().spec().priority();
+        return replica.spec().priority();
     }
 
     @Override

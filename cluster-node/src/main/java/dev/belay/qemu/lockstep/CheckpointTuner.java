@@ -166,7 +166,7 @@ public final class CheckpointTuner {
     }
 
     private Duration latencyBudget() {
-        return settings.latencyBudgetFor(replica.manifest().spec());
+        return settings.latencyBudgetFor(replica.spec());
     }
 
     private void updateStatistics(Duration delay) {

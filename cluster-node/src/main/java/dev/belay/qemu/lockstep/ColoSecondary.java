@@ -26,8 +26,8 @@ public final class ColoSecondary {
     public ColoSecondary(QemuSettings settings, Replica replica) {
         this.settings = settings;
         this.replica = replica;
-        this.nicCount = replica.manifest().spec().nics().size();
-        this.diskCount = replica.manifest().spec().disks().size();
+        this.nicCount = replica.spec().nics().size();
+        this.diskCount = replica.spec().disks().size();
     }
 
     public PairAddress listen(PairQmp qmp) {

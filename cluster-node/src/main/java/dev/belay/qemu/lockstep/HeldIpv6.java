@@ -31,7 +31,7 @@ public final class HeldIpv6 {
         this.replica = replica;
         this.qmp = qmp;
         this.packetFilter = packetFilter;
-        var nicSpecs = replica.manifest().spec().nics();
+        var nicSpecs = replica.spec().nics();
         this.nicIndexes =
                 IntStream.range(0, nicSpecs.size())
                         .filter(i -> nicSpecs.get(i).ipv6() == Ipv6.HELD)

@@ -42,7 +42,7 @@ public final class MigrationTarget {
 
     public PairAddress listen() {
         var host = settings.nbdAddress();
-        if (replica.manifest().spec().adopted().isPresent()) {
+        if (replica.spec().adopted().isPresent()) {
             new ResumeGuard(qmp).addToTarget();
         }
         qmp.setMigrationCapabilities(true, "return-path");
@@ -77,12 +77,12 @@ public final class MigrationTarget {
         new DiskFiles(settings).markInUse(replica.runRight());
         replica.attachTapsToBridges();
         unblockOutput.run();
-        if (replica.manifest().spec().adopted().isPresent()) {
+        if (replica.spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromTarget();
         }
         qmp.run("cont");
         laps.lap("unblocked network output and resumed the guest");
-        Takeover.announce(qmp, replica.manifest().spec().nics().size());
+        Takeover.announce(qmp, replica.spec().nics().size());
         qmp.setMigrationCapabilities(false, "return-path");
         return laps.timings();
     }
@@ -96,7 +96,7 @@ public final class MigrationTarget {
     }
 
     private void openSharedDisks() {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         var epoch = replica.runRight().epoch();
         var nodes = qmp.nodes().keySet();
         var placeholderDisks =

@@ -42,7 +42,7 @@ public final class DiskResize {
     }
 
     public void growTo(List<DiskSpec> desiredDisks) throws IOException {
-        var oldSpec = replica.manifest().spec();
+        var oldSpec = replica.spec();
         var indexesToGrow =
                 IntStream.range(0, oldSpec.disks().size())
                         .filter(diskIndex ->

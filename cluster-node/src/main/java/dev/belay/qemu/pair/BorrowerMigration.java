@@ -81,7 +81,7 @@ public final class BorrowerMigration {
     }
 
     private void resumeAfterFailure() {
-        if (member.replica().manifest().spec().adopted().isPresent()) {
+        if (member.replica().spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromSource();
         }
         qmp.setMigrationCapabilities(

@@ -66,7 +66,7 @@ public final class ChecksumProvider {
     public static void offer(
             QemuSettings settings, Replica replica, PairQmp exporterQmp, PairPurpose purpose) {
         try {
-            var spec = replica.manifest().spec();
+            var spec = replica.spec();
             boolean hasData = false;
             long bytes = 0;
             for (var diskIndex : spec.mirroredDiskIndexes()) {
@@ -96,7 +96,7 @@ public final class ChecksumProvider {
         if (member.state().address().isMirror()) {
             member.onSyncCompleted();
         }
-        var diskIndexes = replica.manifest().spec().mirroredDiskIndexes();
+        var diskIndexes = replica.spec().mirroredDiskIndexes();
         var firstExchangePath = replica.files().checksums(diskIndexes.getFirst());
         if (!Await.until(
                 settings.timeout(),
@@ -126,7 +126,7 @@ public final class ChecksumProvider {
     }
 
     private static Path diskFile(QemuSettings settings, Replica replica, int diskIndex) {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         return new DiskFiles(settings)
                 .file(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch());
     }
@@ -140,7 +140,7 @@ public final class ChecksumProvider {
             throws IOException {
         var offeredDisks = new ArrayList<OfferedDisk>();
         try {
-            for (var diskIndex : replica.manifest().spec().mirroredDiskIndexes()) {
+            for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
                 var diskFile = diskFile(settings, replica, diskIndex);
                 var exchangePath = replica.files().checksums(diskIndex);
                 // A size of zero disables the comparison, because the primary requires equal sizes.
@@ -264,7 +264,7 @@ public final class ChecksumProvider {
 
     /** Ends the offer. Call this once the disks are synced or no more requests can arrive. */
     static void endOffer(Replica replica) {
-        for (var diskIndex : replica.manifest().spec().mirroredDiskIndexes()) {
+        for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
             var exchangePath = replica.files().checksums(diskIndex);
             if (Files.exists(exchangePath)) {
                 // Truncate to free the memory-backed file, because the exporting process keeps it

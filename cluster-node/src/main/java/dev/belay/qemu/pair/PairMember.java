@@ -143,7 +143,7 @@ public final class PairMember {
                 address.nbdPort(),
                 address.isMirror()
                         ? QemuCommand.exportName(
-                                replica.manifest().spec(), diskIndex, state.peer().epoch())
+                                replica.spec(), diskIndex, state.peer().epoch())
                         : PairCommand.secondaryExportName(diskIndex));
     }
 
@@ -388,7 +388,7 @@ public final class PairMember {
      * the peer.
      */
     public boolean isDiskInWritePath() {
-        return replica.manifest().spec().isMirrored()
+        return replica.spec().isMirrored()
                 && (state.address().purpose() == PairPurpose.LOCKSTEP
                         || state.stage() == PairState.Stage.MIRRORING);
     }

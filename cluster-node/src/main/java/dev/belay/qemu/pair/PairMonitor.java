@@ -234,7 +234,7 @@ final class PairMonitor {
                 .ifPresent(qemu ->
                         HugePages.collapse(
                                 qemu,
-                                member.replica().manifest().spec().memoryMiB(),
+                                member.replica().spec().memoryMiB(),
                                 () -> member.peerLoss().isLost() || member.peerLoss().isLeaving()));
     }
 

@@ -52,11 +52,11 @@ public final class PrimaryDetacher {
         this.localEpoch = replica.runRight().epoch();
         this.peerEpoch = state.peer().epoch();
         this.missedWritesBitmap = PairCommand.missedWritesBitmapName(peerEpoch);
-        this.nicCount = replica.manifest().spec().nics().size();
-        this.diskCount = replica.manifest().spec().disks().size();
+        this.nicCount = replica.spec().nics().size();
+        this.diskCount = replica.spec().disks().size();
         this.files = replica.files();
         this.tpm = replica.tpmSaver();
-        this.isLibvirtVm = replica.manifest().spec().adopted().isPresent();
+        this.isLibvirtVm = replica.spec().adopted().isPresent();
     }
 
     /**

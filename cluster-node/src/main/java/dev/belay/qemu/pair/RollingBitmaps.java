@@ -59,7 +59,7 @@ final class RollingBitmaps {
                 && !member.peerLoss().isLeaving()
                 && !member.isBorrowing()) {
             try {
-                for (var diskIndex : member.replica().manifest().spec().mirroredDiskIndexes()) {
+                for (var diskIndex : member.replica().spec().mirroredDiskIndexes()) {
                     if (member.writesToBothCopies()) {
                         roll(member, diskIndex);
                     }

@@ -38,7 +38,7 @@ public final class CloudInitSeedIso {
 
     /** Writes the ISO to the replica's directory, if the VM uses cloud-init. */
     public static void write(Replica replica) throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         if (spec.cloudInit().isPresent()) {
             Files.write(replica.files().cloudInitIso(), build(spec));
         }

@@ -35,7 +35,7 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
 
     /** Queries the guest agent. This method blocks. */
     static GuestAddresses of(Replica replica) {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         if (!spec.guestAgent()) {
             throw new HypervisorException(
                     "VM '%s' has no guest agent; stop the VM, set 'guestAgent: yes' in its file and apply it with belay vm change -f"

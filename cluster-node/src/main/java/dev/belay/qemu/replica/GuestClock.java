@@ -78,7 +78,7 @@ final class GuestClock {
 
     /** Starts correcting the clock in the background until the replica terminates. */
     void start() {
-        if (replica.manifest().spec().guestAgent() && started.compareAndSet(false, true)) {
+        if (replica.spec().guestAgent() && started.compareAndSet(false, true)) {
             Thread.ofVirtual().name("clock-" + replica.runRight().vm()).start(this::run);
         }
     }
@@ -129,7 +129,7 @@ final class GuestClock {
                 agent.thaw();
                 log.warn("{}: thawed file systems that had been left frozen", replica.runRight());
             }
-            if (needsCorrection(replica.manifest().spec().guestOs(), agent.time(), Instant.now())) {
+            if (needsCorrection(replica.spec().guestOs(), agent.time(), Instant.now())) {
                 agent.setTime(Instant.now());
             }
             onCorrected(correctedLagNanos);

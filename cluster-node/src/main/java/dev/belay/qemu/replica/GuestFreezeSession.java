@@ -43,7 +43,7 @@ final class GuestFreezeSession implements GuestChannel {
 
     static GuestFreezeSession begin(Replica replica) throws IOException {
         return begin(
-                replica, replica.manifest().spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
+                replica, replica.spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
     }
 
     /** Blocks until the file systems are frozen. On failure they are thawed again. */

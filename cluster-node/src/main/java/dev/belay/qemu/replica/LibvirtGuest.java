@@ -125,7 +125,7 @@ public final class LibvirtGuest {
     }
 
     private VmSpec spec() {
-        return replica.manifest().spec();
+        return replica.spec();
     }
 
     /**

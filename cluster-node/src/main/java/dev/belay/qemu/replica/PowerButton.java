@@ -87,7 +87,7 @@ public final class PowerButton {
 
     /** Runs in the background so that an unresponsive agent does not extend the timeout. */
     private void requestAgentShutdownAsync() {
-        if (replica.manifest().spec().guestAgent()
+        if (replica.spec().guestAgent()
                 && replica.hasActiveGuest()
                 && agentRequestPending.compareAndSet(false, true)) {
             Thread.ofVirtual()

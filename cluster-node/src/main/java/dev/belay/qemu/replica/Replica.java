@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.RunRight;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.guest.GuestCrashDetector;
 import dev.belay.qemu.guest.GuestPauseTracker;
@@ -119,6 +120,10 @@ public final class Replica {
 
     public Manifest manifest() {
         return manifest;
+    }
+
+    public VmSpec spec() {
+        return manifest.spec();
     }
 
     public ReplicaFiles files() {

@@ -171,6 +171,6 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     }
 
     private VmSpec spec() {
-        return replica.manifest().spec();
+        return replica.spec();
     }
 }

@@ -92,7 +92,7 @@ final class ReplicaExitMonitor {
                         handle -> handle.onExit().thenRun(this::checkExitAsync),
                         this::checkExitAsync);
         Thread.ofVirtual().name("watch-" + replica.runRight().vm()).start(this::awaitWatchdogExit);
-        if (replica.manifest().spec().runsOnXen()) {
+        if (replica.spec().runsOnXen()) {
             Thread.ofVirtual()
                     .name("xen-" + replica.runRight().vm())
                     .start(() -> new XenGuest(replica).watch(guestEvents::markPoweredOff));

@@ -107,7 +107,7 @@ public final class ReplicaQmp {
      */
     Optional<Path> diskFile(int diskIndex) {
         var client =
-                DiskNodes.isHandedOverToQemu(replica.manifest().spec().disks().get(diskIndex))
+                DiskNodes.isHandedOverToQemu(replica.spec().disks().get(diskIndex))
                         ? qmp
                         : storageQmp;
         if (client == null || !client.isOpen()) {

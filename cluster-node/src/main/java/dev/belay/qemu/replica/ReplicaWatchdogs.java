@@ -103,7 +103,7 @@ public final class ReplicaWatchdogs {
      */
     public void enablePausing() {
         boolean holdsDiskLock =
-                !DiskFiles.writableSharedIndexes(replica.manifest().spec()).isEmpty();
+                !DiskFiles.writableSharedIndexes(replica.spec()).isEmpty();
         if (!holdsDiskLock && !activeWatchdogs().stream().allMatch(Watchdog::enablePausing)) {
             log.warn(
                     "{} will be killed if its lease expires, because its watchdog cannot pause it",

@@ -19,7 +19,7 @@ import java.util.Optional;
 /** Prepares the command line, working directory and state of swtpm, which emulates a VM's TPM. */
 public record TpmEmulator(QemuSettings settings, Replica replica) {
     public List<String> command() {
-        return command(settings, replica.manifest().spec(), replica.files().tpmSocket());
+        return command(settings, replica.spec(), replica.files().tpmSocket());
     }
 
     /**
@@ -73,7 +73,7 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
     }
 
     private Optional<byte[]> readSavedState() {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         var disk = spec.disks().get(spec.tpmDiskIndex().orElseThrow());
         var file = new DiskFiles(settings).file(spec.name(), disk, replica.runRight().epoch());
         try (var in = Files.newInputStream(file)) {

@@ -51,7 +51,7 @@ public final class TpmSaver {
     }
 
     boolean hasTpm() {
-        return replica.manifest().spec().tpmDiskIndex().isPresent();
+        return replica.spec().tpmDiskIndex().isPresent();
     }
 
     /** Watches the state file in the background until the replica terminates. */
@@ -196,7 +196,7 @@ public final class TpmSaver {
                             .put(
                                     "node-name",
                                     QemuCommand.topNodeName(
-                                            replica.manifest().spec().tpmDiskIndex().orElseThrow()))
+                                            replica.spec().tpmDiskIndex().orElseThrow()))
                             .put("writable", true)
                             // Otherwise the export would block a live migration.
                             .put("allow-inactive", true));

@@ -40,7 +40,7 @@ public record XenGuest(Replica replica) {
      * Creates the domain in the paused state, and registers it with the storage daemon's watchdog.
      */
     public void create(StorageDaemon storage) throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         var directory = replica.libvirt().createStartDirectory();
         var devices = new ArrayList<Path>();
         for (int k = 0; k < spec.disks().size(); k++) {
@@ -147,6 +147,6 @@ public record XenGuest(Replica replica) {
     }
 
     private String uuid() {
-        return replica.manifest().spec().adopted().orElseThrow().uuid();
+        return replica.spec().adopted().orElseThrow().uuid();
     }
 }

@@ -50,7 +50,7 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
     public static void export(
             QemuSettings settings, Replica replica, PairQmp qmp, int clusterVersion)
             throws IOException {
-        if (clusterVersion >= MIN_CLUSTER_VERSION && replica.manifest().spec().isMirrored()) {
+        if (clusterVersion >= MIN_CLUSTER_VERSION && replica.spec().isMirrored()) {
             var file = new DiskCopyPaths(settings).flushCounter(replica.runRight().vm());
             if (file.toFile().length() != RECORD_BYTES) {
                 DurableFile.write(file, new byte[RECORD_BYTES]);

@@ -101,8 +101,8 @@ public final class Takeover {
         this.qmp = qmp;
         this.diskCopies = diskCopies;
         this.lockstepObserved = lockstepObserved;
-        this.nicCount = replica.manifest().spec().nics().size();
-        this.diskCount = replica.manifest().spec().disks().size();
+        this.nicCount = replica.spec().nics().size();
+        this.diskCount = replica.spec().disks().size();
     }
 
     /** Performs the steps that do not depend on which replica the cluster selects. */
@@ -196,7 +196,7 @@ public final class Takeover {
         // Close the flush counter's file, because keeping it open would make QEMU depend on the
         // local disk.
         qmp.deleteNodes(List.of(FlushCounter.EXPORT_NAME));
-        diskCopies.discardOverlays(replica.manifest().spec(), replica.runRight().epoch());
+        diskCopies.discardOverlays(replica.spec(), replica.runRight().epoch());
         laps.lap("released the temporary lockstep disk buffers");
         return laps.timings();
     }
@@ -321,7 +321,7 @@ public final class Takeover {
      */
     private final class OverlayMerge {
         private final PairQmp qmp;
-        private final VmSpec spec = replica.manifest().spec();
+        private final VmSpec spec = replica.spec();
         private final Epoch epoch = replica.runRight().epoch();
         private final Set<String> unmergedDisks = new TreeSet<>();
         private boolean isInLockstep;

@@ -52,7 +52,7 @@ public final class UnflushedOverlays {
      */
     static void enableFlushes(Replica replica, DiskCopyPaths paths, PairQmp qmp)
             throws IOException {
-        var spec = replica.manifest().spec();
+        var spec = replica.spec();
         if (spec.checkpointedDiskIndexes().isEmpty()
                 || Files.notExists(replica.files().unflushedMarker())) {
             return;

@@ -61,7 +61,7 @@ final class FailoverCoverage {
     }
 
     private static Optional<ClusterView.Shortage> shortage(Present state, ClusterView view) {
-        return Optional.ofNullable(view.shortages().get(state.vm().spec().name()));
+        return Optional.ofNullable(view.shortages().get(state.name()));
     }
 
     /** Explains why the VM could not start elsewhere if its server failed. */
@@ -74,10 +74,10 @@ final class FailoverCoverage {
                             joinCompetingVms(shortage.get()),
                             shortage.get().missingMiB());
         }
-        if (state.vm().spec().isPinned()) {
+        if (state.spec().isPinned()) {
             return "A local disk pins the VM to this server. If the server fails, the VM stays down until the server is back.";
         }
-        if (state.vm().spec().isMirrored()) {
+        if (state.spec().isMirrored()) {
             return "Only this server has the VM's disks. If the server fails, the VM stays down until the server is back. "
                     + describeMissingSecondServer(state.vm(), view);
         }

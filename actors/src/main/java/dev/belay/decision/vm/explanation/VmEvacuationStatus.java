@@ -82,7 +82,7 @@ public record VmEvacuationStatus(
                                 .anyMatch(refusal ->
                                         refusal.server().equals(server)
                                                 && refusal.isForMaintenance()))
-                .map(vm -> vm.vm().spec().name())
+                .map(vm -> vm.name())
                 .toList();
     }
 
@@ -95,7 +95,7 @@ public record VmEvacuationStatus(
 
     private static Optional<VmEvacuationStatus> of(
             ServerName server, Maintenance maintenance, Present state, ClusterView view) {
-        var vm = state.vm().spec().name();
+        var vm = state.name();
         return switch (state) {
             case Running s when isOn(s.runRight(), server) ->
                     Optional.of(whileRunning(s, maintenance, view));
@@ -231,7 +231,7 @@ public record VmEvacuationStatus(
         if (!hasLeft) {
             return Optional.empty();
         }
-        var vm = state.vm().spec().name();
+        var vm = state.name();
         return switch (state) {
             case Placing s ->
                     Optional.of(
@@ -282,7 +282,7 @@ public record VmEvacuationStatus(
 
     private static VmEvacuationStatus whileInLockstep(
             Lockstep state, ServerName peerServer, String activity, ClusterView view) {
-        var vm = state.vm().spec().name();
+        var vm = state.name();
         if (view.isInMaintenance(peerServer)
                 && EvacuationPolicy.hasThirdServerWithCapacity(state, view)) {
             return inProgress(
@@ -305,7 +305,7 @@ public record VmEvacuationStatus(
 
     private static VmEvacuationStatus whileRunning(
             Running state, Maintenance maintenance, ClusterView view) {
-        var spec = state.vm().spec();
+        var spec = state.spec();
         var vm = spec.name();
         if (state.vm().diskLender().isPresent()) {
             return inProgress(vm, VmExplanation.of(state, view));
@@ -335,7 +335,7 @@ public record VmEvacuationStatus(
 
     private static VmEvacuationStatus whileUnmirrored(
             Running state, Maintenance maintenance, ClusterView view) {
-        var vm = state.vm().spec().name();
+        var vm = state.name();
         var reason = "only this server has its disks. ";
         boolean willBeMirrored =
                 maintenance.restartVms()
@@ -354,7 +354,7 @@ public record VmEvacuationStatus(
      * A VM that needs lockstep can migrate only by switching over to a secondary on another server.
      */
     private static VmEvacuationStatus whileWithoutSecondary(Running state, ClusterView view) {
-        var vm = state.vm().spec().name();
+        var vm = state.name();
         var reason =
                 "migration requires a secondary on another server. "
                         + FailoverCoverage.describeMissingSecondServer(state.vm(), view);
@@ -399,7 +399,7 @@ public record VmEvacuationStatus(
                         .flatMap(server ->
                                 ServerEligibility.refusal(
                                         state.vm(),
-                                        state.vm().spec().memoryMiB(),
+                                        state.spec().memoryMiB(),
                                         server,
                                         List.of())
                                         .stream())

@@ -79,7 +79,7 @@ public final class VmExplanation {
     public static Protection protection(VmState state, ClusterView view) {
         var protection = failoverProtection(state, view);
         boolean isUnreachableForClients =
-                state instanceof Present s && VmLevels.ipv6OnlyWarning(s.vm().spec()).isPresent();
+                state instanceof Present s && VmLevels.ipv6OnlyWarning(s.spec()).isPresent();
         return protection == Protection.PROTECTED
                         && (isUnreachableForClients || !describeProblem(state).isEmpty())
                 ? Protection.DEGRADED
@@ -144,10 +144,10 @@ public final class VmExplanation {
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);
         return state instanceof Present s
-                ? VmLevels.ipv6OnlyWarning(s.vm().spec())
-                        .or(() -> VmLevels.untestedWarning(s.vm().spec()))
+                ? VmLevels.ipv6OnlyWarning(s.spec())
+                        .or(() -> VmLevels.untestedWarning(s.spec()))
                         .or(() ->
-                                StartReadiness.notice(s.vm().spec(), view)
+                                StartReadiness.notice(s.spec(), view)
                                         .map(notice -> notice + "."))
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
@@ -186,7 +186,7 @@ public final class VmExplanation {
         if (!(state instanceof Running s) || view.isInMaintenance(s.runRight().server())) {
             return "";
         }
-        return view.worstUnhealthyComponent(s.runRight().server(), s.vm().spec())
+        return view.worstUnhealthyComponent(s.runRight().server(), s.spec())
                 .map(component ->
                         " On the VM's server, %s. %s"
                                 .formatted(
@@ -212,7 +212,7 @@ public final class VmExplanation {
         }
         return view.isInMaintenance(runRight.server())
                 ? ", which is being evacuated"
-                : view.worstUnhealthyComponent(runRight.server(), state.vm().spec())
+                : view.worstUnhealthyComponent(runRight.server(), state.spec())
                         .map(component -> ", where " + ServerExplanation.unhealthyReason(component))
                         .orElse("");
     }
@@ -283,7 +283,7 @@ public final class VmExplanation {
                                     s.secondary().server(),
                                     FailoverCoverage.quorumWarning(
                                             view, s.primary(), s.secondary()),
-                                    s.vm().spec().guestAgent()
+                                    s.spec().guestAgent()
                                             ? ""
                                             : " Lockstep makes the guest clock fall behind, so run NTP in the guest.");
             case GoingSolo s ->
@@ -295,7 +295,7 @@ public final class VmExplanation {
                             : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: belay vm %s %s --kill"
                                     .formatted(
                                             s.runRight().server(),
-                                            s.vm().spec().shutdown().seconds(),
+                                            s.spec().shutdown().seconds(),
                                             s.vm().shouldRun() ? "reboot" : "stop",
                                             name(s));
             case FailingOver s when !s.vm().shouldRun() ->
@@ -342,14 +342,14 @@ public final class VmExplanation {
     private static String describeRemainingTime(Syncing state, ClusterView view) {
         return view.estimates()
                 .describeRemaining(
-                        state.vm().spec().name(),
+                        state.name(),
                         state.purpose() == PairPurpose.MIGRATION
                                 ? "the migration completes"
                                 : "the VM is protected");
     }
 
     private static String describeStarting(Starting state, ClusterView view) {
-        var queuePosition = view.estimates().queuePositions().get(state.vm().spec().name());
+        var queuePosition = view.estimates().queuePositions().get(state.name());
         return queuePosition == null
                 ? "Starting on server " + state.runRight().server() + "."
                 : "Queued to start on server %s (position %d). Higher-priority VMs start first."
@@ -466,7 +466,7 @@ public final class VmExplanation {
     }
 
     private static String describeWaiting(Waiting state, ClusterView view) {
-        var dependencies = StartOrder.pendingDependencies(state.vm().spec(), view);
+        var dependencies = StartOrder.pendingDependencies(state.spec(), view);
         if (!dependencies.isEmpty() && state.refusals().isEmpty()) {
             return "Waiting up to %d s for the VMs that start before it."
                     .formatted(StartOrder.DEPENDENCY_TIMEOUT.toSeconds());
@@ -482,7 +482,7 @@ public final class VmExplanation {
     }
 
     private static String name(Present state) {
-        return state.vm().spec().name().value();
+        return state.name().value();
     }
 
     private static String describeProblem(VmState state) {

@@ -58,7 +58,7 @@ final class BorrowedDisks {
                 ? Optional.of(
                         builder.add(
                                         new VmEvent.PairingTried(
-                                                builder.context().at(),
+                                                builder.at(),
                                                 mirror.server(),
                                                 List.of(),
                                                 Optional.of(SyncStage.MIGRATION)))
@@ -102,7 +102,7 @@ final class BorrowedDisks {
 
     private static Decision<VmEvent, VmAction> cancelPairing(
             VmDecisionBuilder builder, List<PlacementRefusal> refusals) {
-        return builder.add(new VmEvent.NoPeerFound(builder.context().at(), refusals)).build();
+        return builder.add(new VmEvent.NoPeerFound(builder.at(), refusals)).build();
     }
 
     private static Decision<VmEvent, VmAction> borrowAndMigrate(
@@ -110,7 +110,7 @@ final class BorrowedDisks {
         var context = builder.context();
         var unhealthyComponent =
                 context.view()
-                        .worstUnhealthyComponent(state.runRight().server(), state.vm().spec());
+                        .worstUnhealthyComponent(state.runRight().server(), state.spec());
         if (unhealthyComponent.isEmpty()
                 || !ServerEligibility.canGoSolo(context.view(), state.runRight())
                 || !ServerEligibility.canGoSolo(context.view(), mirror)) {
@@ -222,11 +222,10 @@ final class BorrowedDisks {
      * uplink also leads to borrowing.
      */
     private static String departureReason(VmDecisionBuilder builder, RunRight runRight) {
-        return builder.context()
-                        .view()
+        return builder.view()
                         .worstUnhealthyComponent(runRight.server(), builder.vm().spec())
                         .isPresent()
-                ? EvacuationPolicy.departureReason(builder.vm(), runRight, builder.context().view())
+                ? EvacuationPolicy.departureReason(builder.vm(), runRight, builder.view())
                 : "the VM stopped using its disk copy on server %s".formatted(runRight.server());
     }
 
@@ -242,9 +241,9 @@ final class BorrowedDisks {
                     ? builder
                     : builder.add(
                             new VmEvent.NoPeerFound(
-                                    builder.context().at(), List.of(refusal.get())));
+                                    builder.at(), List.of(refusal.get())));
         }
-        builder.add(new VmEvent.PairGranted(builder.context().at(), state.runRight(), lender));
+        builder.add(new VmEvent.PairGranted(builder.at(), state.runRight(), lender));
         return builder.addAction(reserveMemory(state.vm(), lender))
                 .addAction(VmPairing.prepareSecondary((Syncing) builder.state()));
     }
@@ -310,7 +309,7 @@ final class BorrowedDisks {
 
     private static VmDecisionBuilder onGuestSent(
             VmDecisionBuilder builder, Syncing state, RunRight lender) {
-        if (!ServerEligibility.canGoSolo(builder.context().view(), lender)) {
+        if (!ServerEligibility.canGoSolo(builder.view(), lender)) {
             return restartAfterMirrorLoss(
                     abortMigration(builder, state, "the target server is not responding"),
                     state.primary(),
@@ -329,14 +328,14 @@ final class BorrowedDisks {
         var lender = state.secondary();
         return builder.add(
                         new VmEvent.PairAborted(
-                                builder.context().at(), state.primary(), lender, reason, true))
+                                builder.at(), state.primary(), lender, reason, true))
                 .addAction(new VmAction.BorrowDisks(state.primary(), lender))
                 .addAction(
                         new VmAction.PrepareSecondary(
                                 lender,
                                 state.primary(),
                                 PairPurpose.MIRROR,
-                                state.vm().spec().atLevel(ProtectionLevel.RESTART),
+                                state.spec().atLevel(ProtectionLevel.RESTART),
                                 state.vm().diskHistory()));
     }
 

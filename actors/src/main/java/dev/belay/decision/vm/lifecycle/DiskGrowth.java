@@ -66,7 +66,7 @@ public final class DiskGrowth {
 
     static List<VmAction> pendingActions(VmState.Running state) {
         return state.vm().isGrowing() && state.vm().mirror().isEmpty()
-                ? List.of(new VmAction.GrowDisks(state.runRight(), state.vm().spec().disks()))
+                ? List.of(new VmAction.GrowDisks(state.runRight(), state.spec().disks()))
                 : List.of();
     }
 

@@ -42,7 +42,7 @@ final class DiskJobs {
     }
 
     static boolean mustDeferChanges(VmDecisionBuilder builder) {
-        return DiskJobConflicts.mustDeferChanges(builder.state(), builder.context().view());
+        return DiskJobConflicts.mustDeferChanges(builder.state(), builder.view());
     }
 
     /**

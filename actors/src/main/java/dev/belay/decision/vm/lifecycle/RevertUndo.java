@@ -39,7 +39,7 @@ final class RevertUndo {
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }
-        var at = builder.context().at();
+        var at = builder.at();
         builder.add(new VmEvent.RevertRequested(at, undo.spec(), false))
                 .add(new VmEvent.VmReverted(at));
         return DiskChange.validate(

@@ -48,7 +48,7 @@ final class SecondServerSearch {
                         || (vm.mirror().isEmpty()
                                 && !DiskJobs.mustDeferChanges(builder)
                                 && EvacuationPolicy.shouldMigrate(
-                                        vm, runRight, builder.context().view())));
+                                        vm, runRight, builder.view())));
     }
 
     /**
@@ -60,7 +60,7 @@ final class SecondServerSearch {
             return builder;
         }
         var vm = builder.vm();
-        var view = builder.context().view();
+        var view = builder.view();
         var priorRefusals = ServerEligibility.reportedRefusals(vm.secondarySearch().refusals());
         boolean hasUntriedCandidate =
                 PairEligibility.candidates(
@@ -81,7 +81,7 @@ final class SecondServerSearch {
     private static PairPurpose choosePurpose(
             VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
         var vm = builder.vm();
-        var view = builder.context().view();
+        var view = builder.view();
         if (DiskJobs.mustDeferChanges(builder) && !vm.needsLockstep()) {
             return PairPurpose.MIRROR;
         }
@@ -103,7 +103,7 @@ final class SecondServerSearch {
     static VmDecisionBuilder search(
             VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
         var vm = builder.vm();
-        var view = builder.context().view();
+        var view = builder.view();
         var purpose = choosePurpose(builder, runRight, priorRefusals);
         var candidate =
                 PairEligibility.candidates(vm, purpose, view, runRight, priorRefusals).findFirst();
@@ -114,7 +114,7 @@ final class SecondServerSearch {
                             .filter(stage -> stage != vm.firstSyncStage());
             return builder.add(
                             new VmEvent.PairingTried(
-                                    builder.context().at(),
+                                    builder.at(),
                                     server,
                                     priorRefusals,
                                     firstStageOverride))
@@ -135,10 +135,10 @@ final class SecondServerSearch {
             List<PlacementRefusal> priorRefusals) {
         var refusals =
                 PairEligibility.refusals(
-                        builder.vm(), purpose, builder.context().view(), runRight, priorRefusals);
+                        builder.vm(), purpose, builder.view(), runRight, priorRefusals);
         if (!(builder.state() instanceof Running)
                 || !builder.vm().secondarySearch().refusals().equals(refusals)) {
-            builder.add(new VmEvent.NoPeerFound(builder.context().at(), refusals));
+            builder.add(new VmEvent.NoPeerFound(builder.at(), refusals));
         }
     }
 

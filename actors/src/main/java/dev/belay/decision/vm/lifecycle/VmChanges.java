@@ -95,13 +95,13 @@ final class VmChanges {
             return new Rejected<>(Reason.UNSUPPORTED, rejectionReason.get());
         }
         boolean isWaiting = builder.state() instanceof Waiting;
-        builder.add(new VmEvent.SpecChanged(builder.context().at(), requested));
+        builder.add(new VmEvent.SpecChanged(builder.at(), requested));
         return (isWaiting ? VmPlacement.advance(builder, List.of()) : builder).build();
     }
 
     private static Decision<VmEvent, VmAction> changeWhileRunning(
             Present state, VmDecisionBuilder builder, VmSpec requested) {
-        var spec = state.vm().spec();
+        var spec = state.spec();
         var restartFields = changesRequiringRestart(spec, requested);
         if (!restartFields.isEmpty()) {
             return conflict(
@@ -110,14 +110,14 @@ final class VmChanges {
         }
         if (!(state instanceof Running || state instanceof Syncing || state instanceof Lockstep)) {
             return conflict(
-                    DiskJobConflicts.jobRejectionReason(state, builder.context().view())
+                    DiskJobConflicts.jobRejectionReason(state, builder.view())
                             .orElse(
                                     "VM '%s' is changing state. Try again in a moment"
                                             .formatted(requested.name())));
         }
         boolean isGrowing = !requested.disks().equals(spec.disks());
         var growthObstacle =
-                DiskGrowth.rejectionReason(state, builder.context().view()).filter(_ -> isGrowing);
+                DiskGrowth.rejectionReason(state, builder.view()).filter(_ -> isGrowing);
         if (growthObstacle.isPresent()) {
             return conflict(
                     "Cannot resize the disks of VM '%s' while %s. Try again later"
@@ -141,10 +141,10 @@ final class VmChanges {
         }
         var specAtCurrentLevel = requested.atLevel(spec.level());
         if (!specAtCurrentLevel.equals(spec)) {
-            builder.add(new VmEvent.SpecChanged(builder.context().at(), specAtCurrentLevel));
+            builder.add(new VmEvent.SpecChanged(builder.at(), specAtCurrentLevel));
         }
         if (isGrowing) {
-            builder.add(new VmEvent.DiskGrowthBegan(builder.context().at()));
+            builder.add(new VmEvent.DiskGrowthBegan(builder.at()));
         }
         if (isIsoChanged) {
             RunRights.current(state)

@@ -6,12 +6,14 @@ import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.WireNames;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -32,6 +34,14 @@ final class VmDecisionBuilder {
 
     VmDecisionContext context() {
         return context;
+    }
+
+    Instant at() {
+        return context.at();
+    }
+
+    ClusterView view() {
+        return context.view();
     }
 
     VmState state() {

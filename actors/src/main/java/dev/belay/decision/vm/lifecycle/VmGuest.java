@@ -22,7 +22,7 @@ final class VmGuest {
     static VmDecisionBuilder applyPowerOffPolicy(VmDecisionBuilder builder, RunRight runRight) {
         return builder.vm().shouldRun()
                         && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
-                ? builder.add(new VmEvent.GuestPoweredOff(builder.context().at(), runRight))
+                ? builder.add(new VmEvent.GuestPoweredOff(builder.at(), runRight))
                 : builder;
     }
 
@@ -31,7 +31,7 @@ final class VmGuest {
         return applyPowerOffPolicy(builder, runRight)
                 .add(
                         new VmEvent.StopBegan(
-                                builder.context().at(),
+                                builder.at(),
                                 runRight,
                                 true,
                                 false,

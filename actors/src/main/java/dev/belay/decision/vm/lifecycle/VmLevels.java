@@ -144,7 +144,7 @@ public final class VmLevels {
 
     static Decision<VmEvent, VmAction> changeLevel(
             Present state, VmDecisionBuilder builder, ProtectionLevel level) {
-        var spec = state.vm().spec();
+        var spec = state.spec();
         if (spec.level() == level) {
             return VmDecisionBuilder.ignored("level is already %s".formatted(level));
         }
@@ -156,7 +156,7 @@ public final class VmLevels {
             builder.addAction(
                     new VmAction.Release(pairing.candidate(), pairing.vm().epoch().next()));
         }
-        builder.add(new VmEvent.LevelChanged(builder.context().at(), level));
+        builder.add(new VmEvent.LevelChanged(builder.at(), level));
         return switch (builder.state()) {
             case Syncing s ->
                     VmPairing.abortSync(

@@ -119,6 +119,6 @@ final class VmMigration {
 
     static VmDecisionBuilder cancel(VmDecisionBuilder builder) {
         return builder.add(
-                new VmEvent.MigrationRequested(builder.context().at(), Optional.empty()));
+                new VmEvent.MigrationRequested(builder.at(), Optional.empty()));
     }
 }

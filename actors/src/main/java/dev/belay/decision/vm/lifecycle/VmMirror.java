@@ -42,7 +42,7 @@ final class VmMirror {
 
     static VmDecisionBuilder onMirrorSynced(
             VmDecisionBuilder builder, RunRight primary, RunRight mirror) {
-        return builder.add(new VmEvent.MirrorReached(builder.context().at(), primary, mirror))
+        return builder.add(new VmEvent.MirrorReached(builder.at(), primary, mirror))
                 .addAction(scheduleStabilized(mirror));
     }
 
@@ -167,7 +167,7 @@ final class VmMirror {
     static VmDecisionBuilder dropMirrorIfSafe(
             VmDecisionBuilder builder, Running state, String reason) {
         // The only up-to-date copy must never be marked outdated.
-        return ServerEligibility.canGoSolo(builder.context().view(), state.runRight())
+        return ServerEligibility.canGoSolo(builder.view(), state.runRight())
                         && state.vm().diskLender().isEmpty()
                 ? dropMirror(builder, state.runRight(), reason)
                 : builder;
@@ -179,7 +179,7 @@ final class VmMirror {
      */
     static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
         if (PairEligibility.hasCandidate(
-                builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.context().view())) {
+                builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.view())) {
             return dropMirrorIfSafe(
                     builder, state, "replacing the mirror with a lockstep secondary");
         }
@@ -198,7 +198,7 @@ final class VmMirror {
                 .map(mirror ->
                         builder.add(
                                         new VmEvent.SoloGranted(
-                                                builder.context().at(), primary, mirror, reason))
+                                                builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.GoSolo(primary, mirror))
                                 .addAction(new VmAction.StopReplica(mirror, true)))
                 .orElse(builder);

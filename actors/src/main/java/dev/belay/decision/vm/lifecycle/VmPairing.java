@@ -66,7 +66,7 @@ final class VmPairing {
         return switch (input) {
             case VmInput.Reserved(var server, var incarnation, var epoch)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) -> {
-                var secondary = new RunRight(state.vm().spec().name(), epoch, server, incarnation);
+                var secondary = new RunRight(state.name(), epoch, server, incarnation);
                 var builder =
                         new VmDecisionBuilder(context, state)
                                 .add(
@@ -104,7 +104,7 @@ final class VmPairing {
                 state.secondary(),
                 state.primary(),
                 state.purpose(),
-                state.vm().spec().atLevel(level),
+                state.spec().atLevel(level),
                 state.vm().diskHistory().withoutOrphanedDisks());
     }
 
@@ -302,11 +302,11 @@ final class VmPairing {
         }
         builder.add(
                         new VmEvent.LockstepReached(
-                                builder.context().at(), state.primary(), state.secondary()))
+                                builder.at(), state.primary(), state.secondary()))
                 .addAction(
                         new VmAction.ScheduleStabilized(
                                 VmRecovery.STABLE_RUN_TIME, state.secondary().epoch()));
-        if (state.vm().spec().isMirrored()) {
+        if (state.spec().isMirrored()) {
             lockstepChecks(state.primary(), state.secondary()).forEach(builder::addAction);
         }
         return builder.build();
@@ -318,12 +318,12 @@ final class VmPairing {
      * 24).
      */
     private static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
-        if (!ServerEligibility.canGoSolo(builder.context().view(), state.secondary())) {
+        if (!ServerEligibility.canGoSolo(builder.view(), state.secondary())) {
             return abortSync(builder, state, "the target server is not responding", false);
         }
         var reason =
                 EvacuationPolicy.departureReason(
-                        state.vm(), state.primary(), builder.context().view());
+                        state.vm(), state.primary(), builder.view());
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
         return VmSolo.goSolo(builder, state.secondary(), state.primary(), reason);
     }
@@ -352,7 +352,7 @@ final class VmPairing {
         }
         builder.add(
                 new VmEvent.PairAborted(
-                        builder.context().at(),
+                        builder.at(),
                         state.primary(),
                         state.secondary(),
                         reason,

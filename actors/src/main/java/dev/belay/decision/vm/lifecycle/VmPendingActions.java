@@ -102,7 +102,7 @@ public final class VmPendingActions {
                             new VmAction.ScheduleBackOffEnd(
                                     VmPlacement.retryDelay(s.vm()), s.vm().epoch()),
                             new VmAction.SchedulePriorityTimeout(
-                                    s.vm().spec().after().isEmpty()
+                                    s.spec().after().isEmpty()
                                             ? VmPriority.YIELD_TIMEOUT
                                             : StartOrder.DEPENDENCY_TIMEOUT,
                                     s.vm().epoch()));
@@ -111,7 +111,7 @@ public final class VmPendingActions {
                             new VmAction.Reserve(
                                     s.candidate(),
                                     s.vm().epoch().next(),
-                                    s.vm().spec().memoryMiB()));
+                                    s.spec().memoryMiB()));
             case Starting s ->
                     List.of(
                             VmActions.start(s.vm(), s.runRight()),
@@ -131,7 +131,7 @@ public final class VmPendingActions {
                         new VmAction.Reserve(
                                 s.candidate(),
                                 s.vm().mirror().map(RunRight::epoch).orElse(s.vm().epoch().next()),
-                                PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
+                                PairEligibility.secondaryMiB(s.spec(), s.purpose())));
                 yield actions;
             }
             case Syncing s -> {
@@ -144,7 +144,7 @@ public final class VmPendingActions {
                 actions.add(
                         VmActions.reserve(
                                 s.secondary(),
-                                PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
+                                PairEligibility.secondaryMiB(s.spec(), s.purpose())));
                 // A mirror sync copies only disks, so ISOs may still change. The other kinds of
                 // sync transfer the guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {
@@ -154,7 +154,7 @@ public final class VmPendingActions {
             }
             case Lockstep s -> {
                 var actions = new ArrayList<VmAction>();
-                if (s.vm().spec().isMirrored()) {
+                if (s.spec().isMirrored()) {
                     actions.addAll(VmPairing.lockstepChecks(s.primary(), s.secondary()));
                 } else {
                     // Without mirrored disks, the VM may restart on a third server as soon as both
@@ -169,7 +169,7 @@ public final class VmPendingActions {
                 actions.add(
                         VmActions.reserve(
                                 s.secondary(),
-                                PairEligibility.secondaryMiB(s.vm().spec(), PairPurpose.LOCKSTEP)));
+                                PairEligibility.secondaryMiB(s.spec(), PairPurpose.LOCKSTEP)));
                 if (s.vm().secondarySearch().failures() > 0) {
                     actions.add(
                             new VmAction.ScheduleStabilized(

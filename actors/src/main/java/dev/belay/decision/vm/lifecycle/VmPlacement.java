@@ -47,7 +47,7 @@ final class VmPlacement {
         if (vm.deleting() || vm.desired() == DesiredState.STOPPED) {
             return finishStop(builder);
         }
-        var view = builder.context().view();
+        var view = builder.view();
         if (!stopYielding
                 && priorRefusals.isEmpty()
                 && builder.state() instanceof Waiting
@@ -66,7 +66,7 @@ final class VmPlacement {
             return builder.addReportStep(
                             "selected %s to run the VM%s"
                                     .formatted(server, selectionCaveat(vm.spec(), candidate.get())))
-                    .add(new VmEvent.PlacementTried(builder.context().at(), server, priorRefusals))
+                    .add(new VmEvent.PlacementTried(builder.at(), server, priorRefusals))
                     .addAction(
                             new VmAction.Reserve(server, vm.epoch().next(), vm.spec().memoryMiB()));
         }
@@ -79,7 +79,7 @@ final class VmPlacement {
         boolean isAlreadyRecorded =
                 builder.state() instanceof Waiting waiting && waiting.refusals().equals(refusals);
         if (!isAlreadyRecorded) {
-            builder.add(new VmEvent.NoServerFound(builder.context().at(), refusals));
+            builder.add(new VmEvent.NoServerFound(builder.at(), refusals));
         }
         return priorRefusals.isEmpty() && isAlreadyRecorded
                 ? builder
@@ -173,7 +173,7 @@ final class VmPlacement {
         return builder.addReportStep(
                         "authorized %s to start the VM (epoch %s)"
                                 .formatted(runRight.server(), runRight.epoch()))
-                .add(new VmEvent.RunRightGranted(builder.context().at(), runRight))
+                .add(new VmEvent.RunRightGranted(builder.at(), runRight))
                 .addAction(VmActions.start(builder.vm(), runRight));
     }
 

@@ -87,8 +87,7 @@ public final class VmRecovery {
     static VmDecisionBuilder recordTimings(
             VmDecisionBuilder builder, RunRight runRight, List<Timing> timings) {
         var at =
-                builder.context()
-                        .at()
+                builder.at()
                         .minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
         var reportSteps = new ArrayList<>(builder.context().timedSteps());
         for (var timing : timings) {
@@ -117,7 +116,7 @@ public final class VmRecovery {
             String reason,
             boolean failed,
             boolean neverRan) {
-        var at = builder.context().at();
+        var at = builder.at();
         return neverRan
                 ? new VmEvent.StartFailed(at, runRight, reason, failed)
                 : new VmEvent.ReplicaEnded(at, runRight, reason, failed);
@@ -175,7 +174,7 @@ public final class VmRecovery {
         beginPlannedFailover(builder, runRight, reason);
         return builder.add(
                         new VmEvent.StopBegan(
-                                builder.context().at(), runRight, false, true, reason))
+                                builder.at(), runRight, false, true, reason))
                 .addAction(new VmAction.StopReplica(runRight, false));
     }
 
@@ -240,7 +239,7 @@ public final class VmRecovery {
             VmDecisionBuilder builder, RunRight runRight, FencingProof proof) {
         builder.addReportStep(
                         "fencing of %s confirmed: %s".formatted(runRight.server(), proof.detail()))
-                .add(new VmEvent.LossProved(builder.context().at(), runRight, proof));
+                .add(new VmEvent.LossProved(builder.at(), runRight, proof));
         endMirror(builder, runRight, "the VM has stopped");
         return VmPlacement.advance(builder, List.of());
     }
@@ -256,7 +255,7 @@ public final class VmRecovery {
                         lastRunRight.server(),
                         "the VM failed there %d times in a row".formatted(builder.vm().failures()),
                         true);
-        var view = builder.context().view();
+        var view = builder.view();
         boolean useOtherServer =
                 builder.vm().failures() > MAX_FAILURES_PER_SERVER
                         && ServerEligibility.bestServer(builder.vm(), view, List.of(refusal))
@@ -277,8 +276,7 @@ public final class VmRecovery {
     private static VmDecisionBuilder restartInPlace(
             VmDecisionBuilder builder, RunRight lastRunRight) {
         boolean isServerUnusable =
-                builder.context()
-                        .view()
+                builder.view()
                         .server(lastRunRight.server())
                         .filter(server ->
                                 !server.live()
@@ -293,7 +291,7 @@ public final class VmRecovery {
         }
         var reasonToLeave =
                 EvacuationPolicy.reasonToRestartElsewhere(
-                        builder.vm(), lastRunRight, builder.context().view());
+                        builder.vm(), lastRunRight, builder.view());
         if (reasonToLeave.isPresent()) {
             return placeElsewhere(builder, lastRunRight, reasonToLeave.get());
         }
@@ -320,7 +318,7 @@ public final class VmRecovery {
                         Math.min(30, 1L << Math.min(5, Math.max(0, builder.vm().failures() - 2))));
         return builder.addReportStep(
                         "waiting %d s before the next attempt".formatted(delay.toSeconds()))
-                .add(new VmEvent.BackOffBegan(builder.context().at(), lastRunRight, delay))
+                .add(new VmEvent.BackOffBegan(builder.at(), lastRunRight, delay))
                 .addAction(new VmAction.ScheduleBackOffEnd(delay, lastRunRight.epoch()));
     }
 
@@ -335,7 +333,7 @@ public final class VmRecovery {
         int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
         builder.add(
                 new VmEvent.FailoverBegan(
-                        builder.context().at(), number, cause, runRight, fencing));
+                        builder.at(), number, cause, runRight, fencing));
     }
 
     /**
@@ -349,7 +347,7 @@ public final class VmRecovery {
         }
         builder.add(
                 new VmEvent.FailoverBegan(
-                        builder.context().at(), Failover.PLANNED, reason, runRight, false));
+                        builder.at(), Failover.PLANNED, reason, runRight, false));
     }
 
     static String describe(Cause cause, String detail) {
@@ -381,7 +379,7 @@ public final class VmRecovery {
                 .map(mirror ->
                         builder.add(
                                         new VmEvent.MirrorEnded(
-                                                builder.context().at(), primary, mirror, reason))
+                                                builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.StopReplica(mirror, true))
                                 .addAction(new VmAction.Release(mirror.server(), mirror.epoch())))
                 .orElse(builder);

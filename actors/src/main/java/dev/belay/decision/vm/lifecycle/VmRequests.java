@@ -32,7 +32,7 @@ final class VmRequests {
 
     static Decision<VmEvent, VmAction> decide(
             Present state, VmDecisionContext context, VmInput.Request request) {
-        var name = state.vm().spec().name();
+        var name = state.name();
         return switch (request) {
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
                     new Rejected<>(
@@ -93,7 +93,7 @@ final class VmRequests {
         boolean wasStopped = builder.state() instanceof Stopped;
         builder.add(
                 new VmEvent.DesiredStateChanged(
-                        builder.context().at(), DesiredState.RUNNING, false));
+                        builder.at(), DesiredState.RUNNING, false));
         return (wasStopped ? VmPlacement.advance(builder, List.of()) : builder).build();
     }
 
@@ -136,7 +136,7 @@ final class VmRequests {
                     "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait"
                             .formatted(spec.name()));
         }
-        return start(builder.add(new VmEvent.SpecChanged(builder.context().at(), bootOnceSpec)));
+        return start(builder.add(new VmEvent.SpecChanged(builder.at(), bootOnceSpec)));
     }
 
     private static Decision<VmEvent, VmAction> stop(
@@ -145,7 +145,7 @@ final class VmRequests {
         if (revertWithRestart.isPresent()) {
             return builder.add(
                             new VmEvent.RevertRequested(
-                                    builder.context().at(), revertWithRestart.get().spec(), false))
+                                    builder.at(), revertWithRestart.get().spec(), false))
                     .build();
         }
         boolean isStopRequested = state.vm().desired() == DesiredState.STOPPED;
@@ -177,7 +177,7 @@ final class VmRequests {
         recordStopRequest(builder, false)
                 .add(
                         new VmEvent.RevertRequested(
-                                builder.context().at(), revert.spec(), vm.shouldRun()));
+                                builder.at(), revert.spec(), vm.shouldRun()));
         return beginStop(state, builder, true);
     }
 
@@ -194,7 +194,7 @@ final class VmRequests {
                 ? builder
                 : builder.add(
                         new VmEvent.DesiredStateChanged(
-                                builder.context().at(), DesiredState.STOPPED, delete));
+                                builder.at(), DesiredState.STOPPED, delete));
     }
 
     static Decision<VmEvent, VmAction> beginStop(

@@ -157,7 +157,7 @@ final class VmSolo {
     private static boolean shouldIgnoreClaim(
             Lockstep state, VmDecisionContext context, RunRight claimant) {
         return claimant.equals(state.secondary())
-                && state.vm().spec().isMirrored()
+                && state.spec().isMirrored()
                 && hasFailedDisk(claimant, context)
                 && !hasFailedDisk(state.primary(), context)
                 && ServerEligibility.canGoSolo(context.view(), state.primary());
@@ -236,7 +236,7 @@ final class VmSolo {
 
     private static VmDecisionBuilder recordWinner(
             VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
-        return builder.add(new VmEvent.SoloGranted(builder.context().at(), winner, loser, reason))
+        return builder.add(new VmEvent.SoloGranted(builder.at(), winner, loser, reason))
                 .addAction(new VmAction.StopReplica(loser, true));
     }
 
@@ -270,7 +270,7 @@ final class VmSolo {
         return new Rejected<>(
                 Reason.CONFLICT,
                 "Cannot switch over VM '%s' because it is not running in lockstep on two servers"
-                        .formatted(state.vm().spec().name()));
+                        .formatted(state.name()));
     }
 
     /**
@@ -341,7 +341,7 @@ final class VmSolo {
             VmDecisionBuilder builder, RunRight runRight, boolean kill) {
         return builder.add(
                         new VmEvent.StopBegan(
-                                builder.context().at(),
+                                builder.at(),
                                 runRight,
                                 kill,
                                 false,

@@ -213,10 +213,10 @@ public final class VmStateMachine {
                                             .addReportStep(
                                                     server
                                                             + " reserved "
-                                                            + state.vm().spec().memoryMiB()
+                                                            + state.spec().memoryMiB()
                                                             + " MiB of memory"),
                                     new RunRight(
-                                            state.vm().spec().name(), epoch, server, incarnation))
+                                            state.name(), epoch, server, incarnation))
                             .build();
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->

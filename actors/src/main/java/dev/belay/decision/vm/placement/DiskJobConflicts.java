@@ -61,7 +61,7 @@ public final class DiskJobConflicts {
         return plannedChange(state, view)
                 .map(change ->
                         "The %s of VM '%s' is pending or in progress; try again when it has finished"
-                                .formatted(change, state.vm().spec().name()));
+                                .formatted(change, state.name()));
     }
 
     /** Returns the name of the planned change that is pending or in progress. */

@@ -126,8 +126,8 @@ public final class EvacuationPolicy {
                 .anyMatch(server ->
                         server.freeMiB()
                                 >= PairEligibility.secondaryMiB(
-                                                state.vm().spec(), PairPurpose.LOCKSTEP)
-                                        + VmPriority.claimedMiB(state.vm().spec(), server, view));
+                                                state.spec(), PairPurpose.LOCKSTEP)
+                                        + VmPriority.claimedMiB(state.spec(), server, view));
     }
 
     /**

@@ -35,13 +35,13 @@ public final class FailoverCandidates {
     public static List<Candidate> of(ServerName server, Collection<Present> vms) {
         var writersByPath = writersByPath(server, vms);
         return vms.stream()
-                .filter(state -> state.vm().spec().placement().allows(server))
+                .filter(state -> state.spec().placement().allows(server))
                 .filter(state ->
-                        state.vm().spec().adopted().isPresent() || mayTakeOver(server, state))
+                        state.spec().adopted().isPresent() || mayTakeOver(server, state))
                 .map(state ->
                         new Candidate(
                                 specToCheck(state.vm()),
-                                diskConflicts(state.vm().spec(), writersByPath)))
+                                diskConflicts(state.spec(), writersByPath)))
                 .toList();
     }
 
@@ -76,10 +76,10 @@ public final class FailoverCandidates {
         for (var state : vms) {
             var runRight = RunRights.current(state);
             if (runRight.isPresent()) {
-                writableFileDisks(state.vm().spec())
+                writableFileDisks(state.spec())
                         .filter(disk -> disk.kind() == DiskKind.SHARED || isOn(server, runRight))
                         .flatMap(disk -> disk.path().stream())
-                        .forEach(path -> writersByPath.putIfAbsent(path, state.vm().spec().name()));
+                        .forEach(path -> writersByPath.putIfAbsent(path, state.name()));
             }
         }
         return writersByPath;

@@ -26,8 +26,8 @@ public final class FailoverCapacity {
     private static final int MAX_LISTED_VMS = 5;
 
     private static final Comparator<Present> PLACEMENT_ORDER =
-            Comparator.comparingInt((Present state) -> -state.vm().spec().priority())
-                    .thenComparingInt(state -> -state.vm().spec().memoryMiB())
+            Comparator.comparingInt((Present state) -> -state.spec().priority())
+                    .thenComparingInt(state -> -state.spec().memoryMiB())
                     .thenComparing(state -> name(state).value());
 
     private FailoverCapacity() {}
@@ -68,7 +68,7 @@ public final class FailoverCapacity {
                 placedVms.add(name(state));
                 remainingView =
                         withMemoryReserved(
-                                remainingView, target.get(), state.vm().spec().memoryMiB());
+                                remainingView, target.get(), state.spec().memoryMiB());
             } else if (ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals)
                     .isPresent()) {
                 shortages.put(
@@ -96,7 +96,7 @@ public final class FailoverCapacity {
 
     private static int missingMiB(
             Present state, ClusterView remainingView, List<PlacementRefusal> refusals) {
-        int neededMiB = state.vm().spec().memoryMiB();
+        int neededMiB = state.spec().memoryMiB();
         return remainingView.servers().stream()
                 .filter(server ->
                         ServerEligibility.canStartIgnoringQuarantine(
@@ -108,6 +108,6 @@ public final class FailoverCapacity {
     }
 
     private static VmName name(Present state) {
-        return state.vm().spec().name();
+        return state.name();
     }
 }

@@ -129,7 +129,7 @@ public record LeaderTransferPolicy(
             ServerName node, Collection<Present> vms, boolean isInMaintenance) {
         boolean hostsPrimary =
                 vms.stream()
-                        .filter(state -> state.vm().spec().level() == ProtectionLevel.SYSTEM)
+                        .filter(state -> state.spec().level() == ProtectionLevel.SYSTEM)
                         .flatMap(state -> RunRights.current(state).stream())
                         .anyMatch(runRight -> runRight.server().equals(node));
         boolean hostsSecondary =

@@ -258,7 +258,7 @@ public final class ServerEligibility {
      * memory. Returns empty if the VM is not meant to run.
      */
     public static Optional<String> restartObstacle(VmState.Present state, ServerView server) {
-        var spec = state.vm().spec();
+        var spec = state.spec();
         boolean holdsMemory =
                 Stream.concat(
                                 RunRights.current(state).stream(),

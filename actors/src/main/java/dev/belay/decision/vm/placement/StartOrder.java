@@ -61,7 +61,7 @@ public final class StartOrder {
             Set<VmName> dependencyNames) {
         var relatedVms = new HashMap<VmName, ClusterView.RelatedVm>();
         for (var state : vms) {
-            var spec = state.vm().spec();
+            var spec = state.spec();
             if (state.vm().shouldRun()
                     && (spec.placement().apart().isPresent()
                             || dependencyNames.contains(spec.name()))) {

@@ -60,7 +60,7 @@ public final class UnreachablePairs {
     private static boolean isInUnreachablePair(
             ServerState.Server server, VmState vm, Predicate<RunRight> isPeerUnreachable) {
         return vm instanceof Lockstep pair
-                && pair.vm().spec().isMirrored()
+                && pair.spec().isMirrored()
                 && members(pair)
                         .anyMatch(member ->
                                 RunRights.isHeldBy(member, server.name(), server.incarnation()))
@@ -81,7 +81,7 @@ public final class UnreachablePairs {
      */
     public static boolean hasPairMemberOn(VmState vm, ServerName server) {
         return vm instanceof VmState.Present present
-                && present.vm().spec().isMirrored()
+                && present.spec().isMirrored()
                 && Stream.concat(
                                 vm instanceof Lockstep pair ? members(pair) : Stream.empty(),
                                 present.vm().terminatingReplicas().stream())

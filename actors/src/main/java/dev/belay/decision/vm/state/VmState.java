@@ -6,7 +6,9 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
 
@@ -37,6 +39,14 @@ public sealed interface VmState {
     /** States in which the VM exists. */
     sealed interface Present extends VmState {
         Vm vm();
+
+        default VmSpec spec() {
+            return vm().spec();
+        }
+
+        default VmName name() {
+            return spec().name();
+        }
     }
 
     /** The VM is stopped, as the user requested. */
