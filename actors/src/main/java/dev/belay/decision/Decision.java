@@ -34,4 +34,16 @@ public sealed interface Decision<E, A> {
         /** Belay does not support the request. */
         UNSUPPORTED
     }
+
+    static <E, A> Decision<E, A> accepted(E event) {
+        return new Accepted<>(List.of(event), List.of());
+    }
+
+    static <E, A> Rejected<E, A> conflict(String message) {
+        return new Rejected<>(Reason.CONFLICT, message);
+    }
+
+    static <E, A> Rejected<E, A> unsupported(String message) {
+        return new Rejected<>(Reason.UNSUPPORTED, message);
+    }
 }

@@ -14,6 +14,14 @@ public final class ProblemException extends RuntimeException {
         this(new Problem(code, detail, hint));
     }
 
+    public static ProblemException conflict(String detail, String hint) {
+        return new ProblemException(Problem.Code.CONFLICT, detail, hint);
+    }
+
+    public static ProblemException invalidParameter(String detail, String hint) {
+        return new ProblemException(Problem.Code.INVALID_PARAMETER, detail, hint);
+    }
+
     public Problem problem() {
         return problem;
     }

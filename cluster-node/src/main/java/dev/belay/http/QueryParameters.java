@@ -98,8 +98,7 @@ public record QueryParameters(Map<String, List<String>> values) {
     }
 
     private static ProblemException invalidParameter(String detail, String hint) {
-        return new ProblemException(
-                Code.INVALID_PARAMETER, detail + ". Nothing was changed.", hint);
+        return ProblemException.invalidParameter(detail + ". Nothing was changed.", hint);
     }
 
     public static String toDisplayText(String value) {

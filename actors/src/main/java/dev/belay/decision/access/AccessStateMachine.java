@@ -1,5 +1,8 @@
 package dev.belay.decision.access;
 
+import static dev.belay.decision.Decision.conflict;
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -171,16 +174,14 @@ public final class AccessStateMachine {
             Accounts accounts, String name, Permissions permissions, int accountCount) {
         if (!NAME_PATTERN.matcher(name).matches() || RESERVED_NAMES.contains(name)) {
             return Optional.of(
-                    new Rejected<>(
-                            Reason.UNSUPPORTED,
+                    unsupported(
                             RESERVED_NAMES.contains(name)
                                     ? "The name %s is reserved".formatted(name)
                                     : "Names must be 1 to 40 characters (a-z, 0-9, '.' and '-') and start with a letter"));
         }
         if (permissions.role() == Role.ADMIN && !permissions.isForAllVms()) {
             return Optional.of(
-                    new Rejected<>(
-                            Reason.UNSUPPORTED,
+                    unsupported(
                             "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list"));
         }
         // A user who never set a password may be added again, which issues a new invitation.
@@ -197,8 +198,7 @@ public final class AccessStateMachine {
         }
         return accountCount >= MAX_ACCOUNTS_PER_KIND
                 ? Optional.of(
-                        new Rejected<>(
-                                Reason.CONFLICT,
+                        conflict(
                                 "The limit of %d has been reached. Remove unused ones first"
                                         .formatted(MAX_ACCOUNTS_PER_KIND)))
                 : Optional.empty();

@@ -1,5 +1,7 @@
 package dev.belay.decision.backup;
 
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -57,12 +59,10 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
                     when !forRemoval
                             && unexpiredLocks(at).noneMatch(lock -> lock.id().equals(id))
                             && isBeingRemoved(directory, at) ->
-                    new Rejected<>(
-                            Reason.CONFLICT, "The backup %s is being removed".formatted(directory));
+                    conflict("The backup %s is being removed".formatted(directory));
             case LockBackup(var id, _, _)
                     when !contains(id) && unexpiredLocks(at).count() >= MAX_LOCKS ->
-                    new Rejected<>(
-                            Reason.CONFLICT,
+                    conflict(
                             "%d backups are already being restored".formatted(MAX_LOCKS));
             case LockBackup(var id, var directory, var forRemoval) ->
                     new Accepted<>(

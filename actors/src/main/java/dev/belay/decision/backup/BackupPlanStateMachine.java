@@ -1,5 +1,9 @@
 package dev.belay.decision.backup;
 
+import static dev.belay.decision.Decision.accepted;
+import static dev.belay.decision.Decision.conflict;
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -31,14 +35,12 @@ public final class BackupPlanStateMachine {
                     new Ignored<>("schedule unchanged");
             case PlanBackups(_, var schedule)
                     when schedule.filter(newSchedule -> !newSchedule.hasValidTime()).isPresent() ->
-                    new Rejected<>(
-                            Reason.UNSUPPORTED,
+                    unsupported(
                             "Invalid time of day or unknown time zone '%s'. Use a time zone such as Europe/Berlin or UTC"
                                     .formatted(schedule.get().zone()));
             case PlanBackups(var vm, _)
                     when state.find(vm).isEmpty() && state.plans().size() >= MAX_PLANS ->
-                    new Rejected<>(
-                            Reason.CONFLICT,
+                    conflict(
                             "At most %d VMs can have scheduled backups. Remove another VM's schedule first"
                                     .formatted(MAX_PLANS));
             case PlanBackups(var vm, var schedule) ->
@@ -66,10 +68,6 @@ public final class BackupPlanStateMachine {
                             ? accepted(new BackupTried(at, report.vm(), report.attempt()))
                             : new Ignored<>("already recorded, or the schedule was removed");
         };
-    }
-
-    private static Decision<BackupPlanEvent, Void> accepted(BackupPlanEvent event) {
-        return new Accepted<>(List.of(event), List.of());
     }
 
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */

@@ -1,5 +1,7 @@
 package dev.belay.decision.cluster;
 
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -42,8 +44,7 @@ public final class ClusterStateMachine {
             case ClusterInput.Disarm request
                     when request.duration().compareTo(Duration.ofSeconds(1)) < 0
                             || request.duration().compareTo(MAX_DISARM_DURATION) > 0 ->
-                    new Rejected<>(
-                            Reason.UNSUPPORTED,
+                    unsupported(
                             "Automatic failover can be disarmed for 1 s to %d h at a time, not for %s"
                                     .formatted(MAX_DISARM_DURATION.toHours(), request.duration()));
             case ClusterInput.Disarm(var duration, var requestedBy, var reason) -> {

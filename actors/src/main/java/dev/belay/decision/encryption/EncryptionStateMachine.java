@@ -1,5 +1,8 @@
 package dev.belay.decision.encryption;
 
+import static dev.belay.decision.Decision.accepted;
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -52,8 +55,7 @@ public final class EncryptionStateMachine {
                             || state.keyOf(node).flatMap(NodeKey::nextKey).isPresent() ->
                     new Ignored<>("already in progress");
             case EncryptionInput.RenewKey(var node) when state.keyOf(node).isEmpty() ->
-                    new Rejected<>(
-                            Reason.CONFLICT, "%s has not published a key yet".formatted(node));
+                    conflict("%s has not published a key yet".formatted(node));
             case EncryptionInput.RenewKey(var node) -> accepted(new KeyRenewalRequested(at, node));
             case EncryptionInput.EnableByDefault _ when state.version() > 0 ->
                     new Ignored<>("encryption already configured");
@@ -65,8 +67,7 @@ public final class EncryptionStateMachine {
             case EncryptionInput.Admit(var node, _, var key) when state.keyOf(node).isPresent() ->
                     state.keyOf(node).filter(published -> published.key().equals(key)).isPresent()
                             ? new Ignored<>("already admitted")
-                            : new Rejected<>(
-                                    Reason.CONFLICT,
+                            : conflict(
                                     "%1$s has already joined with a different key. If that was this machine, remove it with 'belay server remove %1$s' and join again under a new name"
                                             .formatted(node));
             // A joining node starts in the mode that the cluster has already reached.
@@ -96,11 +97,10 @@ public final class EncryptionStateMachine {
     private static Decision<EncryptionEvent, Void> publishKey(
             EncryptionState state, Instant at, NodeKey key) {
         if (!key.allKeys().allMatch(publicKey -> KEY_PATTERN.matcher(publicKey).matches())) {
-            return new Rejected<>(Reason.CONFLICT, "%s sent an invalid key".formatted(key.node()));
+            return conflict("%s sent an invalid key".formatted(key.node()));
         }
         if (!IPV4_PATTERN.matcher(key.address()).matches()) {
-            return new Rejected<>(
-                    Reason.CONFLICT,
+            return conflict(
                     "Cluster encryption requires IPv4, but %s has the address %s"
                             .formatted(key.node(), key.address()));
         }
@@ -109,15 +109,10 @@ public final class EncryptionStateMachine {
                 .filter(other -> other.allKeys().anyMatch(key.allKeys().toList()::contains))
                 .findFirst()
                 .<Decision<EncryptionEvent, Void>>map(other ->
-                        new Rejected<>(
-                                Reason.CONFLICT,
+                        conflict(
                                 "%s has the same key as %s because its data directory was copied. Delete tunnel/key from the copy"
                                         .formatted(key.node(), other.node())))
                 .orElseGet(() -> accepted(new NodeKeyPublished(at, key)));
-    }
-
-    private static Decision<EncryptionEvent, Void> accepted(EncryptionEvent event) {
-        return new Accepted<>(List.of(event), List.of());
     }
 
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */

@@ -1,5 +1,8 @@
 package dev.belay.decision.image;
 
+import static dev.belay.decision.Decision.accepted;
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -47,14 +50,9 @@ public final class ImageStateMachine {
         }
         return images.all().size() < MAX_IMAGES
                 ? accepted(new ImageAdded(at, image))
-                : new Rejected<>(
-                        Reason.CONFLICT,
+                : conflict(
                         "The limit of %d images has been reached. Remove unused images first"
                                 .formatted(MAX_IMAGES));
-    }
-
-    private static Decision<ImageEvent, Void> accepted(ImageEvent event) {
-        return new Accepted<>(List.of(event), List.of());
     }
 
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */

@@ -1,5 +1,8 @@
 package dev.belay.decision.membership;
 
+import static dev.belay.decision.Decision.accepted;
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -50,8 +53,7 @@ public final class MembershipStateMachine {
             case MembershipInput _ when !members.isFounded() ->
                     conflict("The cluster is still being created. Try again in a moment");
             case MembershipInput.Invite _ when members.nodes().size() >= MAX_NODES ->
-                    new Rejected<>(
-                            Reason.CONFLICT,
+                    conflict(
                             "A cluster can have at most %d nodes. Create a second cluster"
                                     .formatted(MAX_NODES));
             case MembershipInput.Invite _
@@ -59,8 +61,7 @@ public final class MembershipStateMachine {
                                     .filter(invitation -> isUsable(invitation, at))
                                     .count()
                             >= MAX_UNUSED_TOKENS ->
-                    new Rejected<>(
-                            Reason.CONFLICT,
+                    conflict(
                             "There are already %d unused join tokens. Use one of them, or wait an hour for them to expire"
                                     .formatted(MAX_UNUSED_TOKENS));
             case MembershipInput.Invite(var tokenHash) ->
@@ -79,10 +80,6 @@ public final class MembershipStateMachine {
             case MembershipInput.Remove(var name, var removalBlocker) ->
                     remove(members, at, name, removalBlocker);
         };
-    }
-
-    private static Decision<MembershipEvent, Void> accepted(MembershipEvent event) {
-        return new Accepted<>(List.of(event), List.of());
     }
 
     private static boolean isUsable(Invitation invitation, Instant at) {
@@ -108,10 +105,6 @@ public final class MembershipStateMachine {
         return refusalReason(members, at, join, token)
                 .map(MembershipStateMachine::conflict)
                 .orElseGet(() -> accepted(nodeAddedEvent(members, at, join)));
-    }
-
-    private static Decision<MembershipEvent, Void> conflict(String message) {
-        return new Rejected<>(Reason.CONFLICT, message);
     }
 
     private static Optional<String> refusalReason(

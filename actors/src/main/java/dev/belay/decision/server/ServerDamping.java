@@ -1,5 +1,7 @@
 package dev.belay.decision.server;
 
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -116,14 +118,12 @@ final class ServerDamping {
             Supplier<Decision<ServerEvent, ServerAction>> onValid) {
         var server = state.server();
         if (!confirmation.incarnation().equals(server.incarnation())) {
-            return new Rejected<>(
-                    Reason.CONFLICT,
+            return conflict(
                     "Confirmation rejected: server '%s' has since rejoined as incarnation %s"
                             .formatted(server.name(), server.incarnation()));
         }
         return confirmation.responding()
-                ? new Rejected<>(
-                        Reason.CONFLICT,
+                ? conflict(
                         "Confirmation rejected: server '%s' is responding, so it is not powered off"
                                 .formatted(server.name()))
                 : onValid.get();

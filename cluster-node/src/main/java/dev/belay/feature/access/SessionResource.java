@@ -247,8 +247,7 @@ public final class SessionResource implements Resource {
         }
         var caller = Caller.of(request);
         if (store.accounts().user(caller.name()).isEmpty()) {
-            throw new ProblemException(
-                    Code.CONFLICT,
+            throw ProblemException.conflict(
                     "You are not logged in as a user, so you have no password. Nothing was changed.",
                     "Log in first. An admin can reset a password: belay user reset <name>");
         }

@@ -93,8 +93,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
 
     private static String validateDiskChoice(String text) {
         if (!text.matches("original|kept|e[0-9]{1,18}")) {
-            throw new ProblemException(
-                    Problem.Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "'%s' does not select any disks.".formatted(FieldReader.toDisplayText(text))
                             + VmResource.NOTHING_CHANGED,
                     "Use original, kept, or an epoch such as e7.");
@@ -166,7 +165,6 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
     }
 
     private static ProblemException conflict(String cause, String remedy) {
-        return new ProblemException(
-                Problem.Code.CONFLICT, cause + VmResource.NOTHING_CHANGED, remedy);
+        return ProblemException.conflict(cause + VmResource.NOTHING_CHANGED, remedy);
     }
 }

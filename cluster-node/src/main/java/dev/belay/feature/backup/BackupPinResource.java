@@ -26,8 +26,7 @@ record BackupPinResource(BackupPins pins) implements Resource {
         var id = authorizedPinId(name, request);
         var directory = query.text("folder").orElse("").replaceFirst("/$", "");
         if (!directory.matches("/\\P{Cntrl}{1,1100}")) {
-            throw new ProblemException(
-                    Problem.Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Parameter 'folder' must be the absolute path of a backup.",
                     "For example: ?folder=/backup/web-20261223-031500");
         }
@@ -48,8 +47,7 @@ record BackupPinResource(BackupPins pins) implements Resource {
     private static String authorizedPinId(String name, HttpRequest request) {
         BackupResource.requireAccessToAllVms(Caller.of(request));
         if (!name.matches("[A-Za-z0-9-]{1,60}")) {
-            throw new ProblemException(
-                    Problem.Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Invalid pin name '%s'.".formatted(QueryParameters.toDisplayText(name)),
                     "Use 1 to 60 letters, digits or '-', such as a UUID.");
         }

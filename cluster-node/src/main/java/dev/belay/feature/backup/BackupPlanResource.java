@@ -91,8 +91,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     private static void requireBackupSupport(Present vm) {
         BackupParameters.unsupportedReason(vm.spec())
                 .ifPresent(reason -> {
-                    throw new ProblemException(
-                            Problem.Code.CONFLICT,
+                    throw ProblemException.conflict(
                             reason + " Nothing was changed.",
                             "Backups require mirrored disks.");
                 });

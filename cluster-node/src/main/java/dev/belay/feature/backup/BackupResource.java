@@ -58,8 +58,7 @@ final class BackupResource implements Resource {
                 query.text("to")
                         .filter(path -> path.matches("/\\P{Cntrl}{0,1000}"))
                         .orElseThrow(() ->
-                                new ProblemException(
-                                        Code.INVALID_PARAMETER,
+                                ProblemException.invalidParameter(
                                         "Parameter 'to' must be the absolute path of a directory on the VM's servers.",
                                         "For example: --to /backup, or ?to=/backup in the API."));
         var options =
@@ -102,8 +101,7 @@ final class BackupResource implements Resource {
         if (!series.matches("[a-z0-9-]{1,40}")
                 || Set.of(BackupOptions.DAILY.series(), BackupOptions.SNAPSHOT_SERIES)
                         .contains(series)) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Invalid series name '%s': use 1 to 40 characters (a-z, 0-9 or '-'). The name 'daily' is reserved for scheduled backups, and 'snapshot' for snapshots."
                             .formatted(QueryParameters.toDisplayText(series)),
                     "Use a name like 'weekly'.");

@@ -144,8 +144,7 @@ record SnapshotResource(
     Source<ProgressLine, ?> take(BackupOwner owner, String snapshotName) {
         var vm = owner.vm();
         if (!NAME_PATTERN.matcher(snapshotName).matches()) {
-            throw new ProblemException(
-                    Problem.Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Invalid snapshot name '%s'. Nothing was changed."
                             .formatted(QueryParameters.toDisplayText(snapshotName)),
                     "Use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit.");
@@ -247,8 +246,7 @@ record SnapshotResource(
 
     private static ProblemException cannotRemove(
             BackupCatalog.BackupView backup, String cause, String remedy) {
-        return new ProblemException(
-                Problem.Code.CONFLICT,
+        return ProblemException.conflict(
                 "Cannot remove '%s': %s".formatted(backup.name(), ReplyAwaiter.asSentence(cause)),
                 remedy);
     }
@@ -256,15 +254,13 @@ record SnapshotResource(
     static String requiredParameter(QueryParameters query, String name) {
         return query.text(name)
                 .orElseThrow(() ->
-                        new ProblemException(
-                                Problem.Code.INVALID_PARAMETER,
+                        ProblemException.invalidParameter(
                                 "The query parameter '%s' is missing. Nothing was changed."
                                         .formatted(name),
                                 "For example: ?%s=before-update".formatted(name)));
     }
 
     static ProblemException conflict(String cause, String remedy) {
-        return new ProblemException(
-                Problem.Code.CONFLICT, cause + VmResource.NOTHING_CHANGED, remedy);
+        return ProblemException.conflict(cause + VmResource.NOTHING_CHANGED, remedy);
     }
 }

@@ -101,8 +101,7 @@ record EncryptionResource(ApiContext api) implements Resource {
                         .map(member -> member.name().value())
                         .toList();
         if (!unreachable.isEmpty()) {
-            throw new ProblemException(
-                    Code.CONFLICT,
+            throw ProblemException.conflict(
                     "Cannot distribute a new key while nodes are unreachable: %s. Nothing was changed."
                             .formatted(String.join(", ", unreachable)),
                     "Try again when all nodes are up, or remove the unreachable nodes first: belay server remove");
@@ -128,8 +127,7 @@ record EncryptionResource(ApiContext api) implements Resource {
     private EncryptionInput forgetKeyCommand(String name) {
         var node = requireNode(name);
         if (node.reachable()) {
-            throw new ProblemException(
-                    Code.CONFLICT,
+            throw ProblemException.conflict(
                     "Node %s is reachable, so it has not lost its key. Nothing was changed."
                             .formatted(name),
                     "Disable encryption without naming a node: belay cluster encrypt --off");

@@ -12,8 +12,7 @@ record ExpectedChecksum(Optional<String> sha256) {
     static ExpectedChecksum of(QueryParameters query) {
         var text = query.text("sha256");
         if (text.isPresent() && !text.get().matches("[0-9a-fA-F]{64}")) {
-            throw new ProblemException(
-                    Problem.Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Parameter 'sha256' must be 64 hexadecimal digits, not '%s'. Nothing was changed."
                             .formatted(QueryParameters.toDisplayText(text.get())),
                     "Copy the publisher's SHA-256 checksum, without the file name.");

@@ -139,8 +139,7 @@ record ImageIngestion(
                                 expectedChecksum,
                                 _ -> {});
                     } catch (IOException e) {
-                        throw new ProblemException(
-                                Problem.Code.CONFLICT,
+                        throw ProblemException.conflict(
                                 "The upload failed: %s. Nothing was changed."
                                         .formatted(e.getMessage()),
                                 "Check the file, the connection and the free space, and try again.");
@@ -175,8 +174,7 @@ record ImageIngestion(
 
     private ImageTransfer requireTransfer() {
         return transfers.orElseThrow(() ->
-                new ProblemException(
-                        Problem.Code.CONFLICT,
+                ProblemException.conflict(
                         "This node is a witness and does not store images. Nothing was changed.",
                         "Use the web console or API of a server."));
     }

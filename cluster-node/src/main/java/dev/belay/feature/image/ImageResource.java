@@ -136,8 +136,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
             return download(name, query, request);
         }
         if (query.flag("allowLocal", false)) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Parameter 'allowLocal' applies only to 'url'. Nothing was changed.",
                     "Remove it.");
         }
@@ -146,8 +145,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 query.text("from")
                         .filter(path -> path.startsWith("/"))
                         .orElseThrow(() ->
-                                new ProblemException(
-                                        Code.INVALID_PARAMETER,
+                                ProblemException.invalidParameter(
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
         var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
@@ -169,8 +167,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                         .flatMap(ImageDownload::parseHttpUrl)
                         .filter(_ -> query.text("from").isEmpty())
                         .orElseThrow(() ->
-                                new ProblemException(
-                                        Code.INVALID_PARAMETER,
+                                ProblemException.invalidParameter(
                                         "Parameter 'url' must be an HTTP or HTTPS address without credentials, and cannot be combined with 'from'. Nothing was changed.",
                                         "Download other addresses yourself, and upload the file."));
         boolean allowLocal = query.flag("allowLocal", false);
@@ -209,8 +206,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
 
     private void validateName(String name) {
         if (!ClusterImage.NAME_PATTERN.matcher(name).matches()) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Invalid image name '%s': use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit. Nothing was changed."
                             .formatted(QueryParameters.toDisplayText(name)),
                     "Choose another name: belay image add <file> --as <name>");
@@ -231,8 +227,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         if (problemsByServer.keySet().stream()
                 .anyMatch(server ->
                         missingReason(problemsByServer, server, existing.get()).isEmpty())) {
-            throw new ProblemException(
-                    Code.CONFLICT,
+            throw ProblemException.conflict(
                     "Image '%s' already exists. Nothing was changed.".formatted(name),
                     "Choose another name, or remove the existing image first: belay image remove "
                             + name);
@@ -299,8 +294,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     private static ProblemException inUse(String name, List<VmName> dependentVms) {
-        return new ProblemException(
-                Code.CONFLICT,
+        return ProblemException.conflict(
                 "Image '%s' is in use by %s %s. Nothing was changed."
                         .formatted(
                                 name,

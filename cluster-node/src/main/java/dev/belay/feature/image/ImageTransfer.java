@@ -58,8 +58,7 @@ public final class ImageTransfer {
      */
     Path reserve(String name) {
         if (!transferSlots.tryAcquire()) {
-            throw new ProblemException(
-                    Problem.Code.CONFLICT,
+            throw ProblemException.conflict(
                     "This server is already receiving 4 images. Nothing was changed.",
                     "Try again when one has finished.");
         }

@@ -224,7 +224,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
     }
 
     private static ProblemException conflict(String cause, String remedy) {
-        return new ProblemException(Problem.Code.CONFLICT, cause + " Nothing was changed.", remedy);
+        return ProblemException.conflict(cause + " Nothing was changed.", remedy);
     }
 
     private static ProblemException invalidSource(String cause, String remedy) {

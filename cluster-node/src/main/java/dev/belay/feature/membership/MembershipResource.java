@@ -205,8 +205,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
             MembershipInput.Join joinRequest, Optional<EncryptionInput.Admit> key) {
         var encryption = api.state(Singletons.ENCRYPTION);
         if (encryption.enabled() && key.isEmpty()) {
-            throw new ProblemException(
-                    Code.CONFLICT,
+            throw ProblemException.conflict(
                     "This cluster's traffic is encrypted, but this machine has no WireGuard.",
                     "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. A container needs --cap-add NET_ADMIN --device /dev/net/tun. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
         }
@@ -241,8 +240,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     private static void validateKey(EncryptionState encryption, EncryptionInput.Admit key) {
         if (EncryptionStateMachine.decide(encryption, Instant.now(), key)
                 instanceof Rejected<EncryptionEvent, Void>(_, var reason)) {
-            throw new ProblemException(
-                    Code.CONFLICT, ReplyAwaiter.asSentence(reason), "Nothing was changed.");
+            throw ProblemException.conflict(ReplyAwaiter.asSentence(reason), "Nothing was changed.");
         }
     }
 

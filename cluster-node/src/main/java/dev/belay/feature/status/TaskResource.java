@@ -35,8 +35,7 @@ record TaskResource(ApiContext api) implements Resource {
                                         && candidate.state() == TaskRegistry.State.RUNNING)
                         .findFirst()
                         .orElseThrow(() ->
-                                new ProblemException(
-                                        Problem.Code.CONFLICT,
+                                ProblemException.conflict(
                                         "Task '%s' is not running on this node."
                                                 .formatted(QueryParameters.toDisplayText(id)),
                                         "List tasks: belay tasks, or GET /api/v1/tasks."));

@@ -33,8 +33,7 @@ record CdromChange(String drive, Optional<String> image) {
 
     VmSpec applyTo(VmSpec spec) {
         if (spec.cdroms().stream().noneMatch(cdrom -> cdrom.name().equals(drive))) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "VM '%s' has no CD drive '%s' (available: %s). Nothing was changed."
                             .formatted(
                                     spec.name(),

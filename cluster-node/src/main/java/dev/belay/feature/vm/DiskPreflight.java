@@ -120,8 +120,7 @@ record DiskPreflight(VmCreationHandler creationHandler) {
     }
 
     private static ProblemException conflict(String cause, String remedy) {
-        return new ProblemException(
-                Problem.Code.CONFLICT,
+        return ProblemException.conflict(
                 ReplyAwaiter.asSentence(cause) + VmResource.NOTHING_CHANGED,
                 remedy);
     }

@@ -173,8 +173,7 @@ public record DiskResource(ApiContext api) implements Resource {
     private static String requiredParameter(QueryParameters query, String name) {
         return query.text(name)
                 .orElseThrow(() ->
-                        new ProblemException(
-                                Code.INVALID_PARAMETER,
+                        ProblemException.invalidParameter(
                                 "The query parameter '%s' is missing. Nothing was changed."
                                         .formatted(name),
                                 "Specify server and path as listed by GET /api/v1/disks."));
@@ -191,8 +190,7 @@ public record DiskResource(ApiContext api) implements Resource {
     }
 
     private static ProblemException refusal(String reason) {
-        return new ProblemException(
-                Code.CONFLICT,
+        return ProblemException.conflict(
                 ReplyAwaiter.asSentence(reason) + " Nothing was removed.",
                 LIST_DISKS_HINT);
     }

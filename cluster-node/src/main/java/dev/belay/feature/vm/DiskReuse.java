@@ -40,8 +40,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                     true, Optional.of(new Epoch(Long.parseLong(epochMatcher.group(1)))), sourceVm);
         }
         if (text.equals("new") && sourceVm.isPresent()) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Parameter of=%s requires disks=kept and cannot be combined with disks=new. Nothing was changed."
                             .formatted(sourceVm.get()),
                     "Remove one of the two parameters.");
@@ -50,8 +49,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
             case "new" -> new DiskReuse(false, Optional.empty(), Optional.empty());
             case "kept" -> new DiskReuse(true, Optional.empty(), sourceVm);
             default ->
-                    throw new ProblemException(
-                            Code.INVALID_PARAMETER,
+                    throw ProblemException.invalidParameter(
                             "Parameter 'disks' must be new, kept, or the last epoch of a deleted VM (such as e7), not '%s'. Nothing was changed."
                                     .formatted(QueryParameters.toDisplayText(text)),
                             "Use disks=kept to reuse the mirrored disks of the previous VM with this name.");
@@ -111,8 +109,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                                     .filter(orphans -> mayStillExist(vm, orphans, files))
                                     .toList());
             case VmState.Present _ ->
-                    throw new ProblemException(
-                            Code.CONFLICT,
+                    throw ProblemException.conflict(
                             "VM '%s' still exists and needs its disks. Nothing was changed."
                                     .formatted(vm),
                             "Stop and delete it first (its disks are kept): belay vm delete " + vm);

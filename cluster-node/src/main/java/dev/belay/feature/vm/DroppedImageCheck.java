@@ -102,6 +102,6 @@ final class DroppedImageCheck {
     }
 
     private static ProblemException refusal(String reason, String hint) {
-        return new ProblemException(Code.CONFLICT, reason + " Nothing was changed.", hint);
+        return ProblemException.conflict(reason + " Nothing was changed.", hint);
     }
 }

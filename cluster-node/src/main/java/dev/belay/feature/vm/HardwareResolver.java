@@ -110,8 +110,7 @@ record HardwareResolver(ClusterReader reader) {
         }
         reader.versionRefusal(SLOTS_MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
-                    throw new ProblemException(
-                            Problem.Code.CONFLICT,
+                    throw ProblemException.conflict(
                             "Cannot store the VM's device slots, boot order or CPU flags yet: %s.%s"
                                     .formatted(reason, VmResource.NOTHING_CHANGED),
                             "Try again when the update is final.");

@@ -36,8 +36,7 @@ final class ReplacedDisks {
                                 .findFirst())
                 .filter(vm.diskHistory().orphanedDisks()::contains)
                 .orElseThrow(() ->
-                        new ProblemException(
-                                Problem.Code.CONFLICT,
+                        ProblemException.conflict(
                                 "VM '%s' has no revert to undo.".formatted(name)
                                         + VmResource.NOTHING_CHANGED,
                                 "List its disk files: belay vm disks " + name));
@@ -58,8 +57,7 @@ final class ReplacedDisks {
                 return;
             }
         }
-        throw new ProblemException(
-                Problem.Code.CONFLICT,
+        throw ProblemException.conflict(
                 "The disks from before the revert were removed, or their servers (%s) are down."
                                 .formatted(describeServers(disks))
                         + VmResource.NOTHING_CHANGED,

@@ -126,8 +126,7 @@ record VmCreationHandler(
     private HttpResponse create(
             SpecBody.Specs body, DiskReuse diskReuse, boolean start, boolean ifMissing) {
         if (body.isBatch() && diskReuse.sourceVm().isPresent()) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Only one VM can reuse the disks of '%s', but the request lists %d. Nothing was changed."
                             .formatted(diskReuse.sourceVm().get(), body.specs().size()),
                     "Create that VM in a separate request.");

@@ -21,8 +21,7 @@ record VmReboot(
 
     VmState run(boolean kill) {
         if (currentState.get() instanceof VmState.Stopped) {
-            throw new ProblemException(
-                    Problem.Code.CONFLICT,
+            throw ProblemException.conflict(
                     "VM '%s' is stopped.%s".formatted(vm, VmResource.NOTHING_CHANGED),
                     "Start it: belay vm start " + vm);
         }
@@ -49,14 +48,12 @@ record VmReboot(
             return stateAfterStart;
         }
         if (state instanceof VmState.Present present && !present.vm().jobs().isEmpty()) {
-            throw new ProblemException(
-                    Problem.Code.CONFLICT,
+            throw ProblemException.conflict(
                     "The reboot was canceled, because it would end %s."
                             .formatted(DiskJobConflicts.describeJobs(present.vm())),
                     "Wait for it or cancel it (belay tasks), or reboot from inside the guest.");
         }
-        throw new ProblemException(
-                Problem.Code.CONFLICT,
+        throw ProblemException.conflict(
                 "VM '%s' did not start shutting down in time, so the reboot was canceled."
                         .formatted(vm),
                 "For details: belay vm show " + vm);

@@ -281,8 +281,7 @@ public final class VmResource {
                 .flatMap(vm -> ResourceConflicts.findVmUsingDisksOf(vm, reader.vms()).stream())
                 .findFirst()
                 .ifPresent(otherVm -> {
-                    throw new ProblemException(
-                            Code.CONFLICT,
+                    throw ProblemException.conflict(
                             "VM '%s' cannot start because %s is using one of its disks."
                                             .formatted(name, caller.describeVm(otherVm))
                                     + NOTHING_CHANGED,
@@ -346,8 +345,7 @@ public final class VmResource {
 
     private static ServerName requireServer(NodeInfo node) {
         if (!node.role().equals("server")) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER,
+            throw ProblemException.invalidParameter(
                     "Node '%s' is a witness and does not run VMs.".formatted(node.name())
                             + NOTHING_CHANGED,
                     TARGET_SERVER_HINT);
@@ -356,8 +354,7 @@ public final class VmResource {
     }
 
     private static ProblemException noSuchServer(Optional<String> name) {
-        return new ProblemException(
-                Code.INVALID_PARAMETER,
+        return ProblemException.invalidParameter(
                 name.map(text ->
                                 "There is no server '%s'."
                                         .formatted(QueryParameters.toDisplayText(text)))
@@ -520,8 +517,7 @@ public final class VmResource {
         try {
             return new VmName(text);
         } catch (IllegalArgumentException e) {
-            throw new ProblemException(
-                    Code.INVALID_PARAMETER, ExceptionMapper.summarize(e) + ".", LIST_VMS_HINT);
+            throw ProblemException.invalidParameter(ExceptionMapper.summarize(e) + ".", LIST_VMS_HINT);
         }
     }
 }

@@ -50,8 +50,7 @@ public final class VmRestorer {
 
     private static void requireSameDisksIfAdopted(VmSpec currentSpec, VmSpec spec) {
         if (currentSpec.adopted().isPresent() && !diskNames(spec).equals(diskNames(currentSpec))) {
-            throw new ProblemException(
-                    Problem.Code.CONFLICT,
+            throw ProblemException.conflict(
                     "The VM's libvirt definition has other disks than the backup."
                             + VmResource.NOTHING_CHANGED,
                     "Restore the backup as a new VM: belay vm restore");

@@ -114,8 +114,7 @@ public final class ImportStagingArea {
     /** Reserves the path of a new staging directory, without creating the directory. */
     public synchronized Path reserveDirectory() {
         if (activeDirectories.size() >= MAX_CONCURRENT_IMPORTS) {
-            throw new ProblemException(
-                    Problem.Code.CONFLICT,
+            throw ProblemException.conflict(
                     "Server %s already has %d running or queued imports. Nothing was changed."
                             .formatted(settings.serverName(), MAX_CONCURRENT_IMPORTS),
                     "Try again when one has finished.");

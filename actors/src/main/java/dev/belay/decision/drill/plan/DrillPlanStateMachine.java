@@ -1,5 +1,9 @@
 package dev.belay.decision.drill.plan;
 
+import static dev.belay.decision.Decision.accepted;
+import static dev.belay.decision.Decision.conflict;
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -29,8 +33,7 @@ public final class DrillPlanStateMachine {
                     new Ignored<>("schedule unchanged");
             case DrillPlanInput.PlanDrills(var schedule)
                     when schedule.filter(time -> !time.hasValidTime()).isPresent() ->
-                    new Rejected<>(
-                            Reason.UNSUPPORTED,
+                    unsupported(
                             "Invalid time of day or unknown time zone '%s'"
                                     .formatted(schedule.get().zone()));
             case DrillPlanInput.PlanDrills(var schedule) ->
@@ -38,15 +41,10 @@ public final class DrillPlanStateMachine {
             case DrillPlanInput.BeginDrill(var server, var servers) ->
                     state.dueServer(at, servers).filter(server::equals).isPresent()
                             ? accepted(new DrillBegan(at, server))
-                            : new Rejected<>(
-                                    Reason.CONFLICT, "No drill is due on %s".formatted(server));
+                            : conflict("No drill is due on %s".formatted(server));
             case DrillPlanInput.RecordDrillResult(var server, var verdict, var result) ->
                     accepted(new DrillEnded(at, server, verdict, result));
         };
-    }
-
-    private static Decision<DrillPlanEvent, Void> accepted(DrillPlanEvent event) {
-        return new Accepted<>(List.of(event), List.of());
     }
 
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */

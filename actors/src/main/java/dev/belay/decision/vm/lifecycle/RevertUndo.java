@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -49,9 +51,5 @@ final class RevertUndo {
                 .orElseGet(() ->
                         builder.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
                                 .build());
-    }
-
-    private static Decision<VmEvent, VmAction> conflict(String message) {
-        return new Rejected<>(Reason.CONFLICT, message);
     }
 }

@@ -1,5 +1,8 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Decision.conflict;
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -49,8 +52,7 @@ final class VmChanges {
                             .formatted(requested.name()));
         }
         if (bypassesLibvirt(vm.spec(), requested)) {
-            return new Rejected<>(
-                    Reason.UNSUPPORTED,
+            return unsupported(
                     "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
                             .formatted(requested.name()));
         }
@@ -92,7 +94,7 @@ final class VmChanges {
             VmDecisionBuilder builder, VmSpec requested) {
         var rejectionReason = DiskChange.validate(builder.vm(), requested);
         if (rejectionReason.isPresent()) {
-            return new Rejected<>(Reason.UNSUPPORTED, rejectionReason.get());
+            return unsupported(rejectionReason.get());
         }
         boolean isWaiting = builder.state() instanceof Waiting;
         builder.add(new VmEvent.SpecChanged(builder.at(), requested));
@@ -262,9 +264,5 @@ final class VmChanges {
         if (!isEqual) {
             fields.add(name);
         }
-    }
-
-    private static Decision<VmEvent, VmAction> conflict(String message) {
-        return new Rejected<>(Reason.CONFLICT, message);
     }
 }

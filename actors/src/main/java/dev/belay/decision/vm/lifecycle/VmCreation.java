@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -130,6 +132,6 @@ final class VmCreation {
     }
 
     private static Decision<VmEvent, VmAction> reject(String message) {
-        return new Rejected<>(Reason.UNSUPPORTED, message);
+        return unsupported(message);
     }
 }

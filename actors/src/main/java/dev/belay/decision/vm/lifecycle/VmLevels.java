@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -139,7 +141,7 @@ public final class VmLevels {
     }
 
     private static Optional<Rejected<VmEvent, VmAction>> reject(String message) {
-        return Optional.of(new Rejected<>(Reason.UNSUPPORTED, message));
+        return Optional.of(unsupported(message));
     }
 
     static Decision<VmEvent, VmAction> changeLevel(

@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -94,7 +96,7 @@ final class VmMigration {
     }
 
     private static Decision<VmEvent, VmAction> reject(String reason) {
-        return new Rejected<>(Reason.CONFLICT, reason);
+        return conflict(reason);
     }
 
     /**

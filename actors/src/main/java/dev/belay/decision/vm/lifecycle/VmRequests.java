@@ -1,5 +1,8 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Decision.conflict;
+import static dev.belay.decision.Decision.unsupported;
+
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -54,8 +57,7 @@ final class VmRequests {
                     VmInput.SetProtectionLevel _,
                     VmInput.Revert _
                     when state.vm().intent().revert().isPresent() ->
-                    new Rejected<>(
-                            Reason.CONFLICT,
+                    conflict(
                             "VM '%s' is being reverted. Wait until it has stopped".formatted(name));
             case VmInput.Revert revert ->
                     revert(state, new VmDecisionBuilder(context, state), revert);
@@ -64,7 +66,7 @@ final class VmRequests {
             case VmInput.ChangeSpec change ->
                     VmChanges.change(state, new VmDecisionBuilder(context, state), change);
             case VmInput.Start _ when state.vm().deleting() ->
-                    new Rejected<>(Reason.CONFLICT, "VM '%s' is being deleted".formatted(name));
+                    conflict("VM '%s' is being deleted".formatted(name));
             case VmInput.Start _ when state.vm().desired() == DesiredState.RUNNING ->
                     VmDecisionBuilder.ignored("start already requested");
             case VmInput.Start _ -> start(new VmDecisionBuilder(context, state));
@@ -77,8 +79,7 @@ final class VmRequests {
             case VmInput.Switchover() -> VmSolo.switchover(state, context);
             case VmInput.Migrate(var to) -> VmMigration.request(state, context, to);
             case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->
-                    new Rejected<>(
-                            Reason.CONFLICT,
+                    conflict(
                             "VM '%s' is not stopped. Stop it first, or force the deletion with --force"
                                     .formatted(name));
             case VmInput.Delete _ ->
@@ -105,8 +106,7 @@ final class VmRequests {
             return VmDecisionBuilder.ignored("start already requested");
         }
         if (spec.adopted().isPresent() || spec.boot().isPresent()) {
-            return new Rejected<>(
-                    Reason.UNSUPPORTED,
+            return unsupported(
                     "VM '%s' cannot boot from a CD drive, because %s"
                             .formatted(
                                     spec.name(),
@@ -120,8 +120,7 @@ final class VmRequests {
                         .map(CdromSpec::name)
                         .toList();
         if (!drivesWithIso.contains(drive)) {
-            return new Rejected<>(
-                    Reason.CONFLICT,
+            return conflict(
                     "VM '%1$s' has no ISO in a CD drive '%2$s' (drives with an ISO: %3$s). Insert one: belay vm insert %1$s <drive> <image>"
                             .formatted(
                                     spec.name(),
@@ -131,8 +130,7 @@ final class VmRequests {
                                             : String.join(", ", drivesWithIso)));
         }
         if (!(builder.state() instanceof Stopped)) {
-            return new Rejected<>(
-                    Reason.CONFLICT,
+            return conflict(
                     "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait"
                             .formatted(spec.name()));
         }
@@ -159,14 +157,12 @@ final class VmRequests {
             Present state, VmDecisionBuilder builder, VmInput.Revert revert) {
         var vm = state.vm();
         if (vm.deleting() || !vm.spec().equals(revert.baseSpec())) {
-            return new Rejected<>(
-                    Reason.CONFLICT,
+            return conflict(
                     "VM '%s' was just changed or deleted by someone else. Review it and try again"
                             .formatted(vm.spec().name()));
         }
         if (vm.spec().isPinned()) {
-            return new Rejected<>(
-                    Reason.CONFLICT,
+            return conflict(
                     "VM '%s' has a local disk, which cannot be reverted. Detach it first"
                             .formatted(vm.spec().name()));
         }

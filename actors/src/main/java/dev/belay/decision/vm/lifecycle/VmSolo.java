@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Decision.conflict;
+
 import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
@@ -267,8 +269,7 @@ final class VmSolo {
     }
 
     private static Decision<VmEvent, VmAction> rejectSwitchover(Present state) {
-        return new Rejected<>(
-                Reason.CONFLICT,
+        return conflict(
                 "Cannot switch over VM '%s' because it is not running in lockstep on two servers"
                         .formatted(state.name()));
     }
