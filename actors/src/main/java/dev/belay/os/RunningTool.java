@@ -142,9 +142,7 @@ public final class RunningTool {
 
     private static CompletableFuture<Boolean> readAsync(InputStream stream, OutputReader reader) {
         var done = new CompletableFuture<Boolean>();
-        Thread.ofPlatform()
-                .daemon()
-                .name("tool-output")
+        Threads.daemon("tool-output")
                 .start(() -> {
                     try {
                         reader.read(stream);

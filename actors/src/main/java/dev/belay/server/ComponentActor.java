@@ -2,6 +2,7 @@ package dev.belay.server;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.server.ComponentStateMachine;
+import dev.belay.os.Threads;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -64,7 +65,7 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
         this.listener = listener;
         this.executor =
                 Executors.newSingleThreadExecutor(
-                        Thread.ofPlatform().daemon().name("sensor-" + sensor.name()).factory());
+                        Threads.daemon("sensor-" + sensor.name()).factory());
     }
 
     @Override

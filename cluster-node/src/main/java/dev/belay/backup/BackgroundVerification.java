@@ -1,6 +1,7 @@
 package dev.belay.backup;
 
 import dev.belay.model.ByteCount;
+import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
@@ -32,7 +33,7 @@ public final class BackgroundVerification implements AutoCloseable {
      */
     public BackgroundVerification(Function<Consumer<ByteCount>, Optional<String>> verification) {
         result = new FutureTask<>(() -> verification.apply(this::onProgress));
-        Thread.ofPlatform().daemon().name("backup-check").start(result);
+        Threads.daemon("backup-check").start(result);
     }
 
     private void onProgress(ByteCount bytes) {

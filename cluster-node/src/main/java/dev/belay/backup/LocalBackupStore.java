@@ -6,6 +6,7 @@ import dev.belay.job.ProgressLine;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.RemovalGuard;
@@ -165,9 +166,7 @@ public final class LocalBackupStore implements BackupStore {
                     new IOException("The backup storage is not responding."));
         }
         var result = new CompletableFuture<T>();
-        Thread.ofPlatform()
-                .daemon()
-                .name("backups")
+        Threads.daemon("backups")
                 .start(() -> {
                     try {
                         result.complete(work.call());

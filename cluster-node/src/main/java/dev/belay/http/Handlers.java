@@ -1,6 +1,7 @@
 package dev.belay.http;
 
 import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,7 +67,7 @@ public final class Handlers {
     /** Starts file I/O on a platform thread, because a hung mount would block a carrier thread. */
     public static CompletableFuture<Void> offload(String threadName, Runnable work) {
         return CompletableFuture.runAsync(
-                work, Thread.ofPlatform().daemon().name(threadName)::start);
+                work, Threads.daemon(threadName)::start);
     }
 
     /**

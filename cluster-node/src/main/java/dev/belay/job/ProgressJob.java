@@ -1,6 +1,7 @@
 package dev.belay.job;
 
 import dev.belay.os.Failures;
+import dev.belay.os.Threads;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -64,7 +65,7 @@ public final class ProgressJob implements AutoCloseable {
 
     /** Uses a platform thread, because hung storage would block the carrier of a virtual thread. */
     private Thread newThread(String name, Task task) {
-        return Thread.ofPlatform().daemon().name(name).unstarted(() -> run(task));
+        return Threads.daemon(name).unstarted(() -> run(task));
     }
 
     private void run(Task task) {

@@ -4,6 +4,7 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.liveness.PeerQemuBuildsPoller;
 import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;
+import dev.belay.os.Threads;
 import dev.belay.qemu.QemuHypervisor;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
@@ -50,7 +51,7 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueu
                                         settings.intValue("detour.port"),
                                         settings.isEnabled("detour.allowed")),
                                 hypervisor::announceGuests,
-                                Thread.ofPlatform().daemon().name("uplinks").factory()),
+                                Threads.daemon("uplinks").factory()),
                 hypervisor.bulkQueue());
     }
 

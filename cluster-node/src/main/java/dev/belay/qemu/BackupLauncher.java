@@ -4,6 +4,7 @@ import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.os.Threads;
 import dev.belay.qemu.backup.Backup;
 import dev.belay.qemu.backup.BackupSource;
 import dev.belay.qemu.backup.OfflineSource;
@@ -58,9 +59,7 @@ final class BackupLauncher {
      */
     CompletionStage<GuestChannel> start(BackupJob job) {
         var result = new CompletableFuture<GuestChannel>();
-        Thread.ofPlatform()
-                .daemon()
-                .name("back up " + job.disks().vm())
+        Threads.daemon("back up " + job.disks().vm())
                 .start(() -> {
                     try {
                         result.complete(startBlocking(resolveSnapshotDirectory(job)));

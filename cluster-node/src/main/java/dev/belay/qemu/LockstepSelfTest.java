@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
+import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.QemuBuild;
@@ -128,7 +129,7 @@ final class LockstepSelfTest {
             }
         }
         // Waiting for a file lock would block a virtual thread's carrier.
-        Thread.ofPlatform().daemon().name("lockstep-proof").start(() -> runUntilPassed(directory));
+        Threads.daemon("lockstep-proof").start(() -> runUntilPassed(directory));
     }
 
     boolean hasPassed() {

@@ -4,6 +4,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.DiskStallDetector;
@@ -215,9 +216,7 @@ final class PairRegistry {
                         .filter(member ->
                                 member.replica().runRight().incarnation().equals(incarnation))
                         .map(member ->
-                                Thread.ofPlatform()
-                                        .daemon()
-                                        .name("keep-" + member.replica().runRight().vm())
+                                Threads.daemon("keep-" + member.replica().runRight().vm())
                                         .start(() -> keepAlive(member, extension)))
                         .toList();
         var deadline = TimeMark.after(KEEP_ALIVE_TIMEOUT);

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import dev.belay.os.Threads;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -33,7 +34,7 @@ public final class EchoClient implements AutoCloseable {
 
     public EchoClient(String address) {
         this.address = address;
-        this.thread = Thread.ofPlatform().daemon().name("echo client").unstarted(this::run);
+        this.thread = Threads.daemon("echo client").unstarted(this::run);
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import dev.belay.os.Threads;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -57,7 +58,7 @@ public final class SteadyClient implements AutoCloseable {
     public SteadyClient(GuestConnection connection, Duration interval) {
         this.connection = connection;
         this.interval = interval;
-        thread = Thread.ofPlatform().daemon().name("steady client").start(this::run);
+        thread = Threads.daemon("steady client").start(this::run);
     }
 
     private static GuestConnection connectEcho(InetSocketAddress address) {

@@ -3,6 +3,7 @@ package dev.belay.feature.alert;
 import dev.belay.config.MailAccount;
 import dev.belay.config.MailAccount.Tls;
 import dev.belay.decision.alert.Alert;
+import dev.belay.os.Threads;
 import dev.belay.tls.ClientTls;
 import jakarta.activation.DataHandler;
 import jakarta.mail.Address;
@@ -103,7 +104,7 @@ final class AlertMailer {
         // Use a platform thread. On a virtual thread, a slow DNS lookup would block a carrier
         // thread and could stall Raft, which also uses virtual threads.
         var lookup = new FutureTask<>(() -> InetAddress.getByName(account.server()));
-        Thread.ofPlatform().daemon().name("alert-mail-server").start(lookup);
+        Threads.daemon("alert-mail-server").start(lookup);
         try {
             var _ = lookup.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException _) {

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.alert.Alert;
 import dev.belay.input.Mappers;
 import dev.belay.os.DurableFile;
+import dev.belay.os.Threads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +45,7 @@ final class DeliveredAlerts {
                     1,
                     TimeUnit.SECONDS,
                     new ArrayBlockingQueue<>(1),
-                    Thread.ofPlatform().daemon().name("delivered-alerts").factory(),
+                    Threads.daemon("delivered-alerts").factory(),
                     new ThreadPoolExecutor.DiscardOldestPolicy());
 
     private Optional<List<Alert>> lastWritten = Optional.empty();

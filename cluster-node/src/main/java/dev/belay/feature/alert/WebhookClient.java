@@ -1,5 +1,6 @@
 package dev.belay.feature.alert;
 
+import dev.belay.os.Threads;
 import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -58,7 +59,7 @@ final class WebhookClient {
     static String send(Payload payload) throws InterruptedException {
         // Use a platform thread, because a DNS lookup would block a virtual thread's carrier.
         var call = new FutureTask<>(() -> exchange(payload));
-        Thread.ofPlatform().daemon().name("web-call").start(call);
+        Threads.daemon("web-call").start(call);
         try {
             return redact(
                     call.get(AlertTransports.SEND_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS),

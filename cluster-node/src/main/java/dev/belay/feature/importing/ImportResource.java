@@ -18,6 +18,7 @@ import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.input.FieldReader;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.Placement;
+import dev.belay.os.Threads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.InvalidPathException;
@@ -193,9 +194,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                     "Check that their storage is responding, and try again.");
         }
         var plan = new CompletableFuture<ImportPlan>();
-        Thread.ofPlatform()
-                .daemon()
-                .name("import-read")
+        Threads.daemon("import-read")
                 .start(() -> {
                     try {
                         plan.complete(

@@ -1,6 +1,7 @@
 package dev.belay.importer.disk;
 
 import dev.belay.importer.ImportException;
+import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -85,9 +86,7 @@ public final class ImportMonitor {
         var threads =
                 Stream.of(tasks)
                         .map(task ->
-                                Thread.ofPlatform()
-                                        .daemon()
-                                        .name("import-copy")
+                                Threads.daemon("import-copy")
                                         .start(() -> run(task)))
                         .toList();
         try {

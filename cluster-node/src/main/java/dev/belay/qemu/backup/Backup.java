@@ -7,6 +7,7 @@ import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressStream;
+import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BulkQueue;
@@ -145,9 +146,7 @@ public final class Backup {
     private void run(Map<String, RawDisk> disks, RemovalGuard guard, BulkQueue queue) {
         Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
         if (isInDisksDirectory()) {
-            Thread.ofPlatform()
-                    .daemon()
-                    .name("backup-space")
+            Threads.daemon("backup-space")
                     .start(() -> SnapshotHandle.watchFreeSpace(settings, runExited, this::abort));
         }
         try (var acquiredSlot = acquireSlot(queue)) {

@@ -1,6 +1,7 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
@@ -52,9 +53,7 @@ final class SnapshotHandle {
         this.snapshot = snapshot;
         this.onLowSpace = onLowSpace;
         this.onRemoved = onRemoved;
-        Thread.ofPlatform()
-                .daemon()
-                .name("snapshot-" + replica.runRight().vm())
+        Threads.daemon("snapshot-" + replica.runRight().vm())
                 .start(this::holdUntilReleased);
     }
 
@@ -101,9 +100,7 @@ final class SnapshotHandle {
         var diskIndexes = replica.spec().mirroredDiskIndexes();
         if (!diskIndexes.isEmpty()) {
             var staleSnapshot = new DiskSnapshot(replica::storageQmp, diskIndexes);
-            Thread.ofPlatform()
-                    .daemon()
-                    .name("snapshot-" + replica.runRight().vm())
+            Threads.daemon("snapshot-" + replica.runRight().vm())
                     .start(() -> removeWithRetries(staleSnapshot, replica, isNewBackupRunning));
         }
     }

@@ -5,6 +5,7 @@ import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.DurableFile;
+import dev.belay.os.Threads;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.DiskFile;
@@ -170,9 +171,7 @@ public final class DiskCopyInventory {
         try {
             Files.delete(file);
         } finally {
-            Thread.ofPlatform()
-                    .daemon()
-                    .name("free " + file.getFileName())
+            Threads.daemon("free " + file.getFileName())
                     .start(() -> {
                         try {
                             channel.close();

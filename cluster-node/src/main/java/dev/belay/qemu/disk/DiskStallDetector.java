@@ -2,6 +2,7 @@ package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -116,7 +117,7 @@ public final class DiskStallDetector {
     }
 
     private static void runOnPlatformThread(Runnable task) {
-        Thread.ofPlatform().daemon().name("disk-write").start(task);
+        Threads.daemon("disk-write").start(task);
     }
 
     private void writeProbeIgnoringErrors() {

@@ -1,6 +1,7 @@
 package dev.belay.qemu.lockstep;
 
 import dev.belay.os.KernelSocket;
+import dev.belay.os.Threads;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.Replica;
 import java.io.IOException;
@@ -84,7 +85,7 @@ final class FrameRelay {
                             tap,
                             SocketChannel.open(UnixDomainSocketAddress.of(redirector)));
             // A virtual thread would pin its carrier in the native call.
-            Thread.ofPlatform().daemon().name("ipv6-" + device).start(relay::run);
+            Threads.daemon("ipv6-" + device).start(relay::run);
             return relay;
         } catch (IOException | RuntimeException e) {
             tap.close();

@@ -1,6 +1,7 @@
 package dev.belay.qemu.lockstep;
 
 import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import dev.belay.qemu.runtime.ProcessId;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -87,9 +88,7 @@ public final class HugePages {
      * @param memoryMib the guest's memory size
      */
     public static void collapse(ProcessId qemu, int memoryMib, BooleanSupplier shouldStop) {
-        Thread.ofPlatform()
-                .daemon()
-                .name("huge-pages-" + qemu.pid())
+        Threads.daemon("huge-pages-" + qemu.pid())
                 .start(() -> collapse(qemu.pid(), memoryMib * MIB, shouldStop));
     }
 

@@ -1,6 +1,7 @@
 package dev.belay.qemu.network;
 
 import dev.belay.os.BootClock;
+import dev.belay.os.Threads;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.FilterDelayEstimator;
 import dev.belay.replica.HypervisorException;
@@ -58,7 +59,7 @@ public final class PacketFilter {
 
     /** Uses platform threads, because a lease grant must not wait for a free carrier thread. */
     private static final Executor RENEWAL_EXECUTOR =
-            Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("gate").factory());
+            Executors.newCachedThreadPool(Threads.daemon("gate").factory());
 
     private final String table;
     private final OpenTapSet openSet;
@@ -178,9 +179,7 @@ public final class PacketFilter {
             return;
         }
         taps.forEach(tap -> deadlines.computeIfPresent(tap, (_, _) -> MUTED));
-        Thread.ofPlatform()
-                .daemon()
-                .name("gate-mute")
+        Threads.daemon("gate-mute")
                 .start(() -> {
                     lock.lock();
                     try {

@@ -1,6 +1,7 @@
 package dev.belay.qemu.network;
 
 import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.replica.HypervisorException;
@@ -44,7 +45,7 @@ public final class Taps {
      * Uses platform threads, because a call that blocks in the kernel would pin a carrier thread.
      */
     private static final Executor NETLINK_EXECUTOR =
-            Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("taps").factory());
+            Executors.newCachedThreadPool(Threads.daemon("taps").factory());
 
     private Taps() {}
 

@@ -2,6 +2,7 @@ package dev.belay.qemu.pair;
 
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.disk.DiskFiles;
@@ -162,9 +163,7 @@ public final class ChecksumProvider {
             throw e;
         }
         ACTIVE_OFFERS.add(offeredDisks.getFirst().exchangePath);
-        Thread.ofPlatform()
-                .daemon()
-                .name("sums-" + replica.runRight().vm())
+        Threads.daemon("sums-" + replica.runRight().vm())
                 .start(() -> serve(replica, offeredDisks, ticket));
     }
 
