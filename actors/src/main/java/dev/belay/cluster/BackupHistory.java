@@ -1,5 +1,7 @@
 package dev.belay.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.Vm;
@@ -151,7 +153,7 @@ public final class BackupHistory {
     }
 
     private static String uuid(String text) {
-        return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).toString();
+        return UUID.nameUUIDFromBytes(text.getBytes(UTF_8)).toString();
     }
 
     /** Returns the cluster ID that is stored in backups, or empty until the first VM is created. */

@@ -1,5 +1,7 @@
 package dev.belay.cluster;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
@@ -40,6 +42,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -157,7 +160,7 @@ public final class ClusterModel implements AutoCloseable {
                 if (page.isEmpty() || nextOffset > feed.newestOffset()) {
                     return nextOffset;
                 }
-            } catch (java.util.concurrent.ExecutionException e) {
+            } catch (ExecutionException e) {
                 // A first failure may only mean that the journal is still opening.
                 LOG.atLevel(lastReadFailed ? Level.WARN : Level.DEBUG)
                         .log(
@@ -475,7 +478,7 @@ public final class ClusterModel implements AutoCloseable {
         var dependencies =
                 vmsWithStartOrder.values().stream()
                         .flatMap(vm -> vm.spec().after().stream())
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         return StartOrder.withRelatedVms(
                 baseView, activeVms.values(), bootingVms::containsKey, dependencies);
     }

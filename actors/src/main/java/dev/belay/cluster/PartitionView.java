@@ -1,5 +1,7 @@
 package dev.belay.cluster;
 
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
@@ -43,7 +45,7 @@ public final class PartitionView {
         localSide =
                 members.stream()
                         .filter(this::isOnLocalSide)
-                        .collect(Collectors.toUnmodifiableSet());
+                        .collect(toUnmodifiableSet());
         isMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
     }
 

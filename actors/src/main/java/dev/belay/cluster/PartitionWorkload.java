@@ -1,5 +1,7 @@
 package dev.belay.cluster;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
@@ -44,7 +46,7 @@ public final class PartitionWorkload extends Setup {
                         .flatMap(member -> member.getHost().stream())
                         .flatMap(host -> directory.nodeAt(host).stream())
                         .map(NodeDirectory.Node::name)
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         return model.activeVms().values().stream()
                 .flatMap(PartitionWorkload::runRights)
                 .anyMatch(runRight -> servers.contains(runRight.server()));

@@ -1,5 +1,7 @@
 package dev.belay.decision;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.CpuLevel;
@@ -188,7 +190,7 @@ public record CpuIdentity(
                             .filter(feature ->
                                     missingFeatures.contains(feature)
                                             != other.missingFeatures.contains(feature))
-                            .collect(Collectors.joining(", "));
+                            .collect(joining(", "));
             return Optional.of(
                     "differs from %s in the CPU features %s, and the features must match (set belay.qemu.cpu to a model that both servers support)"
                             .formatted(otherServer, differingFeatures));

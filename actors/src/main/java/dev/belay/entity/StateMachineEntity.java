@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.BackoffSupervisorStrategy;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.PreRestart;
@@ -68,7 +69,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
                 .onFailure(backoffStrategy());
     }
 
-    private static org.apache.pekko.actor.typed.BackoffSupervisorStrategy backoffStrategy() {
+    private static BackoffSupervisorStrategy backoffStrategy() {
         return SupervisorStrategy.restartWithBackoff(
                 Duration.ofMillis(100), Duration.ofSeconds(2), 0.2);
     }

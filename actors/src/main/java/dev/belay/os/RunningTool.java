@@ -1,5 +1,7 @@
 package dev.belay.os;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.os.Tool.OutputReader;
 import dev.belay.os.ToolMessages.OverflowPolicy;
 import java.io.BufferedInputStream;
@@ -34,7 +36,7 @@ public final class RunningTool {
                 reader.map(outputReader -> readAsync(stdout, withDrain(outputReader)))
                         .orElse(messageReadResult);
         try (var stdin = process.getOutputStream()) {
-            stdin.write(input.getBytes(StandardCharsets.UTF_8));
+            stdin.write(input.getBytes(UTF_8));
         } catch (IOException _) {
             // The program exited without reading all of its input. Its exit status and output will
             // show the reason.

@@ -1,5 +1,7 @@
 package dev.belay.os;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -19,6 +21,6 @@ public final class Sha256 {
 
     /** Returns the hash of the text's UTF-8 bytes as 64 lowercase hex digits. */
     public static String hex(String text) {
-        return HexFormat.of().formatHex(newDigest().digest(text.getBytes(StandardCharsets.UTF_8)));
+        return HexFormat.of().formatHex(newDigest().digest(text.getBytes(UTF_8)));
     }
 }

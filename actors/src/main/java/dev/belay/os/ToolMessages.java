@@ -1,5 +1,7 @@
 package dev.belay.os;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
@@ -35,7 +37,7 @@ final class ToolMessages {
 
     void read(InputStream stream) {
         var chunk = new char[1024];
-        try (var in = new InputStreamReader(stream, StandardCharsets.UTF_8)) {
+        try (var in = new InputStreamReader(stream, UTF_8)) {
             int length = in.read(chunk);
             while (length >= 0 && appendChunk(new String(chunk, 0, length))) {
                 length = in.read(chunk);

@@ -1,5 +1,7 @@
 package dev.belay.server;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -131,7 +133,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         var names =
                 currentCandidates.stream()
                         .map(candidate -> candidate.vm().name())
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         results.keySet().retainAll(names);
         pendingChecks.values().removeIf(CompletableFuture::isDone);
         long now = System.nanoTime();

@@ -1,5 +1,7 @@
 package dev.belay.adoption;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.libvirt.DomainDefinition;
 import dev.belay.qemu.libvirt.LockedDomain;
@@ -87,6 +89,6 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
     private static String describe(List<RetainedDisks> candidates) {
         return candidates.stream()
                 .map(RetainedDisks::description)
-                .collect(Collectors.joining(" or "));
+                .collect(joining(" or "));
     }
 }

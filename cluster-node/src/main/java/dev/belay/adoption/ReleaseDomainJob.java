@@ -1,5 +1,7 @@
 package dev.belay.adoption;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -81,7 +83,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
                                 .formatted(
                                         newFiles.values().stream()
                                                 .map(Path::toString)
-                                                .collect(Collectors.joining(", "))));
+                                                .collect(joining(", "))));
     }
 
     /**
@@ -130,7 +132,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
                                     context.server(),
                                     vm.upToDateServers().stream()
                                             .map(ServerName::value)
-                                            .collect(Collectors.joining(" or "))));
+                                            .collect(joining(" or "))));
         }
         var files =
                 new DiskCopyFiles(context.staging().settings())

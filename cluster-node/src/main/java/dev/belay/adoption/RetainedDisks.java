@@ -1,5 +1,7 @@
 package dev.belay.adoption;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.VmInput;
 import dev.belay.model.ServerName;
@@ -81,11 +83,11 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
                 .formatted(
                         orphanedDisks.disks().stream()
                                 .map(DiskSpec::name)
-                                .collect(Collectors.joining(", ")),
+                                .collect(joining(", ")),
                         vm,
                         orphanedDisks.upToDateServers().stream()
                                 .map(ServerName::value)
-                                .collect(Collectors.joining(" and ")),
+                                .collect(joining(" and ")),
                         orphanedDisks.lastEpoch());
     }
 

@@ -1,5 +1,7 @@
 package dev.belay.backup;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -114,7 +116,7 @@ public record BackupDirectory(Path path) {
                             .matcher(
                                     new String(
                                             in.readNBytes(QCOW_HEADER_BYTES),
-                                            StandardCharsets.ISO_8859_1))
+                                            ISO_8859_1))
                             .results()
                             .forEach(match -> names.add(match.group(1)));
                 }

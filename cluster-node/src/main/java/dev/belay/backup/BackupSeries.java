@@ -1,5 +1,7 @@
 package dev.belay.backup;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.backup.BackupManifest.Origin;
 import dev.belay.decision.backup.Retention;
 import dev.belay.model.BackupContext;
@@ -50,7 +52,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         var imageDirectories =
                 context.images().stream()
                         .map(image -> realPath(Path.of(image).resolveSibling("")))
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         var predecessors = new TreeSet<String>();
         var origins = new ArrayList<Origin>();
         // The VM may have been restored from another target directory.
@@ -184,7 +186,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         .filter(candidate ->
                                 newestOrigin.series().equals(BackupOptions.DAILY.series())
                                         && imageChecksums(candidate.backup()).equals(checksums))
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         var children = BackupChain.childrenByParent(target, vm);
         // Remove the newest first, so that every remaining backup still has its parent if pruning
         // is interrupted.

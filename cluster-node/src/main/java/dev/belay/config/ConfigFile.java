@@ -1,5 +1,7 @@
 package dev.belay.config;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -49,7 +51,7 @@ public record ConfigFile(
      */
     private record Content(String text, boolean isUnmodified) {
         static Content of(byte[] bytes) {
-            var rawText = new String(bytes, StandardCharsets.UTF_8);
+            var rawText = new String(bytes, UTF_8);
             try {
                 var text = LONE_CARRIAGE_RETURN.matcher(TextDecoder.decode(bytes)).replaceAll("\n");
                 return new Content(text, text.equals(rawText));

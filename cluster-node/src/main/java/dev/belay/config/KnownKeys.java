@@ -1,5 +1,7 @@
 package dev.belay.config;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.input.Spelling;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -8,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Maps each of Belay's settings to its type. The keys omit the leading "belay.". The settings are
@@ -135,7 +138,7 @@ final class KnownKeys {
         var normalizedKey =
                 unknownKey.replaceAll("['\"]", "").replace('_', '-').toLowerCase(Locale.ROOT);
         var knownKeys =
-                java.util.stream.Stream.concat(
+                Stream.concat(
                                 SCALAR_TYPES.keySet().stream(), STRUCTURED_KEYS.stream())
                         .toList();
         var suggestions =
@@ -146,7 +149,7 @@ final class KnownKeys {
                 ? ""
                 : suggestions.stream()
                         .map(key -> "belay." + key)
-                        .collect(Collectors.joining(" or ", ". Did you mean ", "?"));
+                        .collect(joining(" or ", ". Did you mean ", "?"));
     }
 
     private static List<String> keysWithSameLastSegment(

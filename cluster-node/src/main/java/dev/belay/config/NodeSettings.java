@@ -20,6 +20,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -310,7 +311,7 @@ public final class NodeSettings {
      */
     public Config pekkoConfig() {
         var roles =
-                new java.util.ArrayList<String>(
+                new ArrayList<String>(
                         List.of(self().role().name().toLowerCase(Locale.ROOT)));
         if (self().voter()) {
             roles.add("voter");

@@ -1,5 +1,8 @@
 package dev.belay.doctor;
 
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.config.Manual;
 import dev.belay.decision.Component.Health;
 import dev.belay.qemu.network.Link;
@@ -63,7 +66,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
                         view.link(name)
                                 .filter(bridge -> !view.uplinkCandidates(bridge).isEmpty())
                                 .isPresent())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     /**
@@ -95,7 +98,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
         }
         if (!bridgesWithoutNic.isEmpty()) {
             var bridgeNames =
-                    bridgesWithoutNic.stream().map(Link::name).collect(Collectors.joining(", "));
+                    bridgesWithoutNic.stream().map(Link::name).collect(joining(", "));
             findings.add(
                     findings.isEmpty()
                             ? Finding.bad(
@@ -135,7 +138,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
                                 .formatted(
                                         view.uplinkCandidates(bridge).stream()
                                                 .map(Link::name)
-                                                .collect(Collectors.joining(", "))),
+                                                .collect(joining(", "))),
                         "Specify the uplink in belay.uplinks.")
                 : Finding.good(
                         subject,

@@ -1,5 +1,7 @@
 package dev.belay.doctor;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.config.Manual;
@@ -162,6 +164,6 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
     }
 
     private static String join(List<Integer> ports) {
-        return ports.stream().map(port -> Integer.toString(port)).collect(Collectors.joining(", "));
+        return ports.stream().map(port -> Integer.toString(port)).collect(joining(", "));
     }
 }

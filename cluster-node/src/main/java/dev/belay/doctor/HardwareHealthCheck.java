@@ -1,5 +1,7 @@
 package dev.belay.doctor;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.config.Manual;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
@@ -51,7 +53,7 @@ final class HardwareHealthCheck implements Check {
                         .filter(component -> component.health() == Health.HEALTHY)
                         .map(component -> label(component.kind()))
                         .distinct()
-                        .collect(Collectors.joining(", "));
+                        .collect(joining(", "));
         if (!healthyKinds.isEmpty()) {
             findings.add(
                     Finding.good(

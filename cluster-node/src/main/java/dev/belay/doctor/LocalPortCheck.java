@@ -1,5 +1,7 @@
 package dev.belay.doctor;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.os.Tool;
 import dev.belay.qemu.replica.ReplicaCleaner;
 import java.io.IOException;
@@ -215,7 +217,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
         var portList =
                 required.stream()
                         .map(port -> Integer.toString(port.port()))
-                        .collect(Collectors.joining(", "));
+                        .collect(joining(", "));
         return List.of(
                 Finding.good(
                         SUBJECT,

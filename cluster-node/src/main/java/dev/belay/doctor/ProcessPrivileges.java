@@ -1,5 +1,7 @@
 package dev.belay.doctor;
 
+import static java.util.stream.Collectors.joining;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -78,7 +80,7 @@ record ProcessPrivileges(long uid, long capabilities) {
                 REQUIRED_CAPABILITIES.entrySet().stream()
                         .filter(capability -> (capabilities >> capability.getKey() & 1) == 0)
                         .map(Map.Entry::getValue)
-                        .collect(Collectors.joining(", "));
+                        .collect(joining(", "));
         return missing.isEmpty()
                 ? Finding.good("rights", "Running as root with all required capabilities.")
                 : Finding.bad(

@@ -10,6 +10,7 @@ import dev.belay.decision.Component.Kind;
 import dev.belay.input.Mappers;
 import dev.belay.server.Sensor;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 
@@ -101,7 +102,7 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
      * findings.
      */
     private JsonNode runSmartctl(String... options) {
-        var command = new java.util.ArrayList<>(List.of("smartctl", "--json"));
+        var command = new ArrayList<>(List.of("smartctl", "--json"));
         command.addAll(List.of(options));
         try {
             return JSON.readTree(commandRunner.apply(command));

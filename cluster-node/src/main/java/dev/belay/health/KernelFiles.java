@@ -1,5 +1,7 @@
 package dev.belay.health;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -20,7 +22,7 @@ final class KernelFiles {
     static Optional<String> readText(Path file) {
         try (var in = Files.newInputStream(file)) {
             return Optional.of(
-                    new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8).strip());
+                    new String(in.readNBytes(MAX_BYTES), UTF_8).strip());
         } catch (IOException e) {
             return Optional.empty();
         }

@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import static java.util.stream.Collectors.joining;
 import static org.apache.pekko.http.javadsl.server.PathMatchers.segment;
 
 import dev.belay.http.Problem.Code;
@@ -143,7 +144,7 @@ public final class HttpApi extends AllDirectives {
     }
 
     private Route methodNotAllowed(List<HttpMethod> allowed) {
-        var names = allowed.stream().map(HttpMethod::name).collect(Collectors.joining(", "));
+        var names = allowed.stream().map(HttpMethod::name).collect(joining(", "));
         return extractRequest(request ->
                 complete(
                         Responses.problem(

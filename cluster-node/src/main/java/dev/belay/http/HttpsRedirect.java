@@ -1,5 +1,8 @@
 package dev.belay.http;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
@@ -35,7 +38,7 @@ final class HttpsRedirect extends SSLEngine {
             throws SSLException {
         if (isFirstRead && in.hasRemaining()) {
             isFirstRead = false;
-            var text = StandardCharsets.ISO_8859_1.decode(in.duplicate()).toString();
+            var text = ISO_8859_1.decode(in.duplicate()).toString();
             if (text.startsWith("GET / ") || text.startsWith("HEAD / ")) {
                 redirectHost =
                         HOST_HEADER
@@ -67,7 +70,7 @@ final class HttpsRedirect extends SSLEngine {
                                 + redirectHost.get()
                                 + "/\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
         redirected = true;
-        out.put(response.getBytes(StandardCharsets.US_ASCII));
+        out.put(response.getBytes(US_ASCII));
         return new SSLEngineResult(
                 SSLEngineResult.Status.CLOSED,
                 HandshakeStatus.NOT_HANDSHAKING,

@@ -1,6 +1,7 @@
 package dev.belay.http;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKey;
@@ -31,7 +32,7 @@ public final class Reauthentication {
         var untilRejected =
                 Source.tick(CHECK_INTERVAL, CHECK_INTERVAL, "look")
                         .takeWhile(_ -> check.getAsBoolean())
-                        .<T>mapConcat(_ -> java.util.List.of());
+                        .<T>mapConcat(_ -> List.of());
         return Flow.<T>create().merge(untilRejected, true);
     }
 

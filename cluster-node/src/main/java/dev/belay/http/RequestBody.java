@@ -1,5 +1,7 @@
 package dev.belay.http;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.http.Problem.Code;
 import dev.belay.input.DocumentParser;
 import dev.belay.input.DocumentParser.Syntax;
@@ -56,7 +58,7 @@ public final class RequestBody {
                         code,
                         errors.stream()
                                 .map(error -> error.field() + ": " + error.reason())
-                                .collect(Collectors.joining("; ", "", ". Nothing was changed.")),
+                                .collect(joining("; ", "", ". Nothing was changed.")),
                         "Correct these fields and try again. For all fields, see GET /api/v1/openapi.yaml.",
                         Map.of("faults", errors)));
     }

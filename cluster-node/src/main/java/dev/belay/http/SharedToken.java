@@ -1,5 +1,8 @@
 package dev.belay.http;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -26,7 +29,7 @@ public final class SharedToken {
     private final byte[] secret;
 
     private SharedToken(String secret) {
-        this.secret = secret.getBytes(StandardCharsets.UTF_8);
+        this.secret = secret.getBytes(UTF_8);
     }
 
     /**
@@ -39,7 +42,7 @@ public final class SharedToken {
         if (!Files.exists(file)) {
             throw invalidTokenFile(file, "the file does not exist");
         }
-        var secret = new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1).strip();
+        var secret = new String(Files.readAllBytes(file), ISO_8859_1).strip();
         if (!TOKEN_PATTERN.matcher(secret).matches()) {
             throw invalidTokenFile(
                     file, secret.isEmpty() ? "the file is empty" : "its content is invalid");
@@ -58,7 +61,7 @@ public final class SharedToken {
 
     /** Compares the candidate with the token in constant time, to prevent timing attacks. */
     boolean matches(String candidate) {
-        return MessageDigest.isEqual(candidate.getBytes(StandardCharsets.UTF_8), secret);
+        return MessageDigest.isEqual(candidate.getBytes(UTF_8), secret);
     }
 
     /** Returns a signature that every node with this token can verify. */
@@ -66,7 +69,7 @@ public final class SharedToken {
         try {
             var mac = Mac.getInstance(MAC_ALGORITHM);
             mac.init(new SecretKeySpec(secret, MAC_ALGORITHM));
-            return HexFormat.of().formatHex(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)));
+            return HexFormat.of().formatHex(mac.doFinal(text.getBytes(UTF_8)));
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("This JDK does not support " + MAC_ALGORITHM, e);
         }

@@ -1,5 +1,7 @@
 package dev.belay.http;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.decision.access.TokenSession;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -65,7 +67,7 @@ public final class SharedTokenAuth {
 
     private static boolean constantTimeEquals(String expected, String actual) {
         return MessageDigest.isEqual(
-                expected.getBytes(StandardCharsets.UTF_8), actual.getBytes(StandardCharsets.UTF_8));
+                expected.getBytes(UTF_8), actual.getBytes(UTF_8));
     }
 
     /**

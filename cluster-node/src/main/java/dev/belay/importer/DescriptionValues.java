@@ -1,5 +1,7 @@
 package dev.belay.importer;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.input.FieldReader;
 import java.util.Collection;
 import java.util.List;
@@ -44,7 +46,7 @@ final class DescriptionValues {
         return texts.stream()
                         .limit(MAX_LIST_ITEMS)
                         .map(DescriptionValues::quote)
-                        .collect(Collectors.joining(", "))
+                        .collect(joining(", "))
                 + (texts.size() > MAX_LIST_ITEMS
                         ? " and " + (texts.size() - MAX_LIST_ITEMS) + " more"
                         : "");

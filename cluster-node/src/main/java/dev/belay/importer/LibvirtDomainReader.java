@@ -3,6 +3,7 @@ package dev.belay.importer;
 import static dev.belay.importer.DescriptionValues.firstNonEmpty;
 import static dev.belay.importer.DescriptionValues.isTrue;
 import static dev.belay.importer.DescriptionValues.toKeyword;
+import static java.util.stream.Collectors.joining;
 
 import dev.belay.model.spec.GuestOs;
 import java.util.HashMap;
@@ -265,7 +266,7 @@ final class LibvirtDomainReader {
         boolean trunk =
                 tags.size() > 1
                         || (!tags.isEmpty() && isTrue(device.atPath("vlan").attribute("trunk")));
-        var vlans = tags.stream().map(tag -> tag.attribute("id")).collect(Collectors.joining(", "));
+        var vlans = tags.stream().map(tag -> tag.attribute("id")).collect(joining(", "));
         var nic =
                 builder.addNic(
                         firstNonEmpty(

@@ -2,6 +2,7 @@ package dev.belay.importer;
 
 import static dev.belay.importer.DescriptionValues.quote;
 import static dev.belay.importer.DescriptionValues.quoteList;
+import static java.util.stream.Collectors.joining;
 
 import dev.belay.model.spec.NicSpec;
 import dev.belay.spec.SpecReader;
@@ -127,6 +128,6 @@ final class NetworkMapper {
                 .map(flag ->
                         flag.matches("[\\w.:=-]+") ? flag : "'" + flag.replace("'", "'\\''") + "'")
                 .map(flag -> "--network " + flag)
-                .collect(Collectors.joining(" "));
+                .collect(joining(" "));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.input;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.access.Role;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
@@ -47,7 +49,7 @@ public record EnumChoice<E extends Enum<E>>(List<E> options) {
     public String describeOptions() {
         return options.stream()
                 .map(EnumChoice::displayName)
-                .collect(Collectors.joining(", ", "one of ", ""));
+                .collect(joining(", ", "one of ", ""));
     }
 
     private static String displayName(Enum<?> value) {

@@ -1,5 +1,7 @@
 package dev.belay.input;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.model.VmName;
 import dev.belay.os.Sha256;
 import java.net.InetAddress;
@@ -40,7 +42,7 @@ public final class NicAddresses {
             normalized =
                     Stream.of(lowerCase.split("[:-]"))
                             .map(octet -> octet.length() == 1 ? "0" + octet : octet)
-                            .collect(Collectors.joining(":"));
+                            .collect(joining(":"));
         } else if (GROUPED_DIGITS.matcher(lowerCase).matches()) {
             normalized = lowerCase.replaceAll("[.:-]", "").replaceAll("(..)(?!$)", "$1:");
         }

@@ -1,5 +1,9 @@
 package dev.belay.input;
 
+import static java.nio.charset.StandardCharsets.UTF_16BE;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.Charset;
@@ -57,11 +61,11 @@ public final class TextDecoder {
         int firstByte = bytes.length < 2 ? -1 : Byte.toUnsignedInt(bytes[0]);
         int secondByte = bytes.length < 2 ? -1 : Byte.toUnsignedInt(bytes[1]);
         if ((firstByte == 0xFF && secondByte == 0xFE) || (firstByte > 0 && secondByte == 0)) {
-            return StandardCharsets.UTF_16LE;
+            return UTF_16LE;
         }
         return (firstByte == 0xFE && secondByte == 0xFF) || (firstByte == 0 && secondByte > 0)
-                ? StandardCharsets.UTF_16BE
-                : StandardCharsets.UTF_8;
+                ? UTF_16BE
+                : UTF_8;
     }
 
     /** Returns the 1-based line number of a character index. */

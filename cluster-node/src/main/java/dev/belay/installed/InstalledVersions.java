@@ -1,5 +1,7 @@
 package dev.belay.installed;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.os.Directories;
 import java.io.IOException;
@@ -173,7 +175,7 @@ public final class InstalledVersions {
         try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             return StreamSupport.stream(processes.spliterator(), false)
                     .flatMap(process -> fileKey(process.resolve("exe")))
-                    .collect(Collectors.toSet());
+                    .collect(toSet());
         }
     }
 

@@ -1,5 +1,7 @@
 package dev.belay.installed;
 
+import static java.util.stream.Collectors.toSet;
+
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -60,6 +62,6 @@ public final class UnsupportedSettings {
     }
 
     private static Set<String> keys(Config config) {
-        return config.entrySet().stream().map(Map.Entry::getKey).collect(Collectors.toSet());
+        return config.entrySet().stream().map(Map.Entry::getKey).collect(toSet());
     }
 }

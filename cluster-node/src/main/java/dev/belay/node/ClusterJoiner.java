@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.cluster.ClusterFormation;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.os.TimeMark;
@@ -247,7 +249,7 @@ final class ClusterJoiner {
                 nodeDirectory.nodes().stream()
                         .filter(NodeDirectory.Node::voter)
                         .map(this::address)
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         return StreamSupport.stream(state.getMembers().spliterator(), false)
                 .filter(member -> member.status() != MemberStatus.down())
                 .filter(member -> voters.contains(member.address()))

@@ -53,6 +53,7 @@ import org.apache.pekko.cluster.sharding.typed.ShardingEnvelope;
 import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 import org.apache.pekko.cluster.sharding.typed.javadsl.Entity;
+import org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 
 /**
@@ -358,7 +359,7 @@ final class NodeGuardian {
         return !components.leaseRenewer().heldIncarnation().equals(Incarnation.NONE);
     }
 
-    private static <M> org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef<M> entityRef(
+    private static <M> EntityRef<M> entityRef(
             ClusterSharding sharding, EntityTypeKey<M> key, String id) {
         return sharding.entityRefFor(key, id);
     }

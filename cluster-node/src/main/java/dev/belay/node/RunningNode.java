@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import static java.util.stream.Collectors.toMap;
+
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.NodeDirectory.Node;
@@ -256,7 +258,7 @@ public final class RunningNode {
                     settings.nodeDirectory().nodes().stream()
                             .filter(Node::voter)
                             .collect(
-                                    Collectors.toMap(
+                                    toMap(
                                             node -> node.name().value(),
                                             node -> node.address() + ":" + port)),
                     directory);
@@ -265,7 +267,7 @@ public final class RunningNode {
                 settings.nodeDirectory().nodes().stream()
                         .filter(Node::voter)
                         .collect(
-                                Collectors.toMap(
+                                toMap(
                                         node -> savedMembers.get().raftIdOf(node.name()),
                                         node -> node.address() + ":" + port));
         var raftId = savedMembers.get().raftId();

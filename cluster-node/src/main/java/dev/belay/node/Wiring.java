@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import static java.util.stream.Collectors.groupingBy;
+
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.liveness.ServerFailureDetector;
@@ -311,7 +313,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                                         .filter(runRight -> runRight.server().equals(self()))
                                         .isPresent())
                         .flatMap(vm -> RunRights.secondary(vm).stream())
-                        .collect(Collectors.groupingBy(RunRight::server, Collectors.counting()));
+                        .collect(groupingBy(RunRight::server, Collectors.counting()));
         return model.view().servers().stream()
                 .filter(ClusterView.ServerView::acceptsWork)
                 .map(ClusterView.ServerView::name)

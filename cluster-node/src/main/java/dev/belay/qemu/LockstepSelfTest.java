@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
@@ -266,7 +268,7 @@ final class LockstepSelfTest {
             return false;
         }
         var ownerName = settings.serverName() + " (process " + ProcessHandle.current().pid() + ")";
-        channel.truncate(0).write(ByteBuffer.wrap(ownerName.getBytes(StandardCharsets.UTF_8)), 0);
+        channel.truncate(0).write(ByteBuffer.wrap(ownerName.getBytes(UTF_8)), 0);
         return true;
     }
 
@@ -281,7 +283,7 @@ final class LockstepSelfTest {
         } catch (IOException e) {
             log.debug("Cannot read {}", lock, e);
         }
-        var owner = StandardCharsets.UTF_8.decode(ownerName.flip()).toString();
+        var owner = UTF_8.decode(ownerName.flip()).toString();
         return "%s, which holds %s".formatted(owner.isEmpty() ? "another node" : owner, lock);
     }
 

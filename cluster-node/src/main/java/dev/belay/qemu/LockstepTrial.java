@@ -32,6 +32,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
  * One run of the lockstep self-test. Starts a tiny guest without an operating system and brings it
@@ -192,7 +193,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                         .orTimeout(deadline.remaining().toNanos(), TimeUnit.NANOSECONDS)
                         .exceptionallyCompose(e ->
                                 CompletableFuture.failedFuture(
-                                        e instanceof java.util.concurrent.TimeoutException
+                                        e instanceof TimeoutException
                                                 ? new HypervisorException("timed out", true)
                                                 : e)));
     }

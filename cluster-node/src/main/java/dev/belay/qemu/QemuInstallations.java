@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuVersions;
@@ -211,7 +213,7 @@ final class QemuInstallations implements QemuBuilds {
         return replicas.all().stream()
                 .filter(Replica::isRunningOrExitUnreported)
                 .flatMap(replica -> runningBuild(replica).stream())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     @Override

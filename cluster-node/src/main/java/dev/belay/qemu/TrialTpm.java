@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
@@ -144,7 +146,7 @@ public final class TrialTpm implements Closeable {
     }
 
     private String firstLogLine() throws IOException {
-        try (var lines = Files.lines(logFile, StandardCharsets.ISO_8859_1)) {
+        try (var lines = Files.lines(logFile, ISO_8859_1)) {
             return lines.findFirst().orElse("no reason given").replaceFirst("\\.$", "");
         }
     }

@@ -12,6 +12,7 @@ import dev.belay.setup.LocalHost.SetupException;
 import dev.belay.tls.ClientTls;
 import dev.belay.tls.Fingerprint;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.URI;
@@ -145,7 +146,7 @@ public final class JoinCommand implements Callable<Integer> {
         try (var socket = new DatagramSocket()) {
             socket.connect(new InetSocketAddress(HostAddress.withoutBrackets(seedAddress), port));
             return socket.getLocalAddress().getHostAddress();
-        } catch (java.io.UncheckedIOException | IllegalArgumentException e) {
+        } catch (UncheckedIOException | IllegalArgumentException e) {
             throw new SetupException("No route to " + seedAddress + ". Check the address");
         }
     }

@@ -1,5 +1,7 @@
 package dev.belay.spec;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.input.FieldReader;
 import dev.belay.input.NicAddresses;
 import dev.belay.model.spec.CloudInit;
@@ -62,7 +64,7 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
                                 userData.stream(),
                                 network.networkConfig().stream())
                         .flatMap(texts -> texts)
-                        .mapToInt(text -> text.getBytes(StandardCharsets.UTF_8).length)
+                        .mapToInt(text -> text.getBytes(UTF_8).length)
                         .sum();
         if (size > MAX_BYTES) {
             vm.addError(

@@ -1,5 +1,7 @@
 package dev.belay.spec;
 
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.SerializerProvider;
@@ -108,7 +110,7 @@ public final class SpecFields {
     public static Set<String> names() {
         return EMPTY_FIELDS.properties().stream()
                 .map(Map.Entry::getKey)
-                .collect(Collectors.toUnmodifiableSet());
+                .collect(toUnmodifiableSet());
     }
 
     private static ObjectNode clearValues(ObjectNode fields) {

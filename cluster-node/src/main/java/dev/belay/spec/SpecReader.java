@@ -1,5 +1,7 @@
 package dev.belay.spec;
 
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Amounts;
 import dev.belay.input.DocumentParser;
@@ -69,7 +71,7 @@ public final class SpecReader {
     private static final Set<String> API_OUTPUT_FIELDS =
             Stream.of(SpecFields.STATUS_FIELDS, SpecFields.names(), List.of("adopted"))
                     .flatMap(Collection::stream)
-                    .collect(Collectors.toUnmodifiableSet());
+                    .collect(toUnmodifiableSet());
 
     private final List<FieldError> errors = new ArrayList<>();
     private final DeviceReader devices = new DeviceReader();

@@ -1,5 +1,8 @@
 package dev.belay.spec;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.input.FieldReader;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -72,7 +75,7 @@ final class SshKeys {
                         .lines()
                         .map(String::strip)
                         .filter(line -> !line.startsWith("----") && !line.contains(":"))
-                        .collect(Collectors.joining());
+                        .collect(joining());
         return decodeFields(data).stream()
                 .findFirst()
                 .filter(type -> type.matches("[a-z0-9@.-]+"))
@@ -117,7 +120,7 @@ final class SshKeys {
             while (data.hasRemaining()) {
                 int length = data.getInt();
                 keyFields.add(
-                        StandardCharsets.ISO_8859_1
+                        ISO_8859_1
                                 .decode(data.slice(data.position(), length))
                                 .toString());
                 data.position(data.position() + length);

@@ -1,5 +1,7 @@
 package dev.belay.tls;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.decision.status.ValidityPeriod;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -95,7 +97,7 @@ public final class ServerCertificate {
     }
 
     private static PrivateKey readPrivateKey(Path file, String algorithm) throws IOException {
-        var text = new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
+        var text = new String(Files.readAllBytes(file), ISO_8859_1);
         try {
             var pem = PEMDecoder.decode(text);
             // Pekko's loader assumes that every PKCS #8 key is an RSA key.

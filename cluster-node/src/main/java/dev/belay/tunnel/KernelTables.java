@@ -1,5 +1,7 @@
 package dev.belay.tunnel;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.belay.os.KernelSocket;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,7 +32,7 @@ final class KernelTables {
     private KernelTables() {}
 
     static boolean exists(String table) throws IOException {
-        var name = (table + "\0").getBytes(StandardCharsets.US_ASCII);
+        var name = (table + "\0").getBytes(US_ASCII);
         int length = HEADER_BYTES + 4 + (name.length + 3 & ~3);
         var request = ByteBuffer.allocate(length).order(ByteOrder.nativeOrder());
         request.putInt(length).putShort(GET_TABLE).putShort(NLM_F_REQUEST).putInt(1).putInt(0);

@@ -1,5 +1,8 @@
 package dev.belay.tunnel;
 
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toSet;
+
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -188,7 +191,7 @@ final class TunnelDevice {
 
     private String wireGuardConfig(TunnelKey key, List<TunnelPeer> peers) {
         return "[Interface]\nPrivateKey = %s\nListenPort = %d\n".formatted(key.privateKey(), port)
-                + peers.stream().map(this::peerSections).collect(Collectors.joining());
+                + peers.stream().map(this::peerSections).collect(joining());
     }
 
     private String peerSections(TunnelPeer peer) {
@@ -229,7 +232,7 @@ final class TunnelDevice {
                         .map(peer ->
                                 "route get %s ipproto 17 sport %d dport %d\n"
                                         .formatted(peer.address(), port, port))
-                        .collect(Collectors.joining());
+                        .collect(joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         ROUTE.matcher(output)
                 .results()
@@ -267,7 +270,7 @@ final class TunnelDevice {
                         .map(peer ->
                                 "route replace unreachable %s/32 metric 9999 table %d %s\n"
                                         .formatted(peer.address(), PEER_TABLE, KERNEL_PROTOCOL))
-                        .collect(Collectors.joining()),
+                        .collect(joining()),
                 "ip",
                 "-batch",
                 "-");
@@ -322,7 +325,7 @@ final class TunnelDevice {
         tools.run(
                 Stream.of(rules)
                         .map(rule -> "rule add %s %s\n".formatted(rule, KERNEL_PROTOCOL))
-                        .collect(Collectors.joining()),
+                        .collect(joining()),
                 List.of("ip", "-force", "-batch", "-"));
     }
 
@@ -341,7 +344,7 @@ final class TunnelDevice {
                                                 peer.address(),
                                                 source,
                                                 peer.sendEncrypted() ? "" : " sport " + port))
-                        .collect(Collectors.joining());
+                        .collect(joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         var tunneledAddresses =
                 ROUTE_FROM_SOURCE
@@ -349,7 +352,7 @@ final class TunnelDevice {
                         .results()
                         .filter(route -> route.group(2).equals(NAME))
                         .map(route -> route.group(1))
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         return peers.stream().filter(peer -> !tunneledAddresses.contains(peer.address())).toList();
     }
 

@@ -1,5 +1,7 @@
 package dev.belay.tunnel;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -141,7 +143,7 @@ public final class TunnelFirewall {
     private static String ephemeralPortRange() {
         // A sysctl file must be read in a single call, or only its beginning is returned.
         try (var file = Files.newInputStream(EPHEMERAL_RANGE_FILE)) {
-            return new String(file.readNBytes(MAX_RANGE_FILE_BYTES), StandardCharsets.US_ASCII)
+            return new String(file.readNBytes(MAX_RANGE_FILE_BYTES), US_ASCII)
                     .strip()
                     .replaceAll("\\s+", "-");
         } catch (IOException e) {

@@ -1,5 +1,7 @@
 package dev.belay.tunnel;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -68,7 +70,7 @@ public final class TunnelKey {
         var directory = file.toAbsolutePath().getParent();
         Files.createDirectories(directory);
         Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-        DurableFile.writeSecret(file, (privateKey() + "\n").getBytes(StandardCharsets.UTF_8));
+        DurableFile.writeSecret(file, (privateKey() + "\n").getBytes(UTF_8));
     }
 
     /** Returns the private key in Base64. It must be passed only to WireGuard. */

@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.util.stream.Collectors.joining;
+
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -73,7 +75,7 @@ public enum ComponentFault {
                                                         component.label,
                                                         faults.stream()
                                                                 .map(ComponentFault::mode)
-                                                                .collect(Collectors.joining(", ")),
+                                                                .collect(joining(", ")),
                                                         mode.get())));
     }
 }

@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -343,7 +344,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     private static void await(
-            String description, Duration timeout, java.util.function.BooleanSupplier condition) {
+            String description, Duration timeout, BooleanSupplier condition) {
         await(description, timeout, POLL_MILLIS, condition);
     }
 
@@ -351,7 +352,7 @@ public final class Demo implements Callable<Integer> {
             String description,
             Duration timeout,
             long pollMillis,
-            java.util.function.BooleanSupplier condition) {
+            BooleanSupplier condition) {
         var deadline = TimeMark.after(timeout);
         while (!condition.getAsBoolean()) {
             if (deadline.hasPassed()) {

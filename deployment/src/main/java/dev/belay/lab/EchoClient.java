@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.belay.os.Threads;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -95,10 +97,10 @@ public final class EchoClient implements AutoCloseable {
             var in =
                     new BufferedReader(
                             new InputStreamReader(
-                                    socket.getInputStream(), StandardCharsets.US_ASCII));
+                                    socket.getInputStream(), US_ASCII));
             for (long sequence = 1; !closed; sequence++) {
                 var line = "line " + sequence;
-                socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+                socket.getOutputStream().write((line + "\n").getBytes(US_ASCII));
                 var reply = in.readLine();
                 if (reply == null) {
                     return;

@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -26,7 +28,7 @@ final class EchoConnection implements GuestConnection {
             in =
                     new BufferedReader(
                             new InputStreamReader(
-                                    socket.getInputStream(), StandardCharsets.US_ASCII));
+                                    socket.getInputStream(), US_ASCII));
         } catch (IOException e) {
             socket.close();
             throw e;
@@ -36,7 +38,7 @@ final class EchoConnection implements GuestConnection {
     @Override
     public boolean exchange(long sequence) throws IOException {
         var line = "line " + sequence;
-        socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+        socket.getOutputStream().write((line + "\n").getBytes(US_ASCII));
         var reply = in.readLine();
         if (reply == null) {
             throw new IOException("the guest closed the connection");

@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -35,10 +37,10 @@ record GuestRecords(String address) {
             var in =
                     new BufferedReader(
                             new InputStreamReader(
-                                    socket.getInputStream(), StandardCharsets.US_ASCII));
+                                    socket.getInputStream(), US_ASCII));
             var reply = "";
             for (int i = 1; i <= times; i++) {
-                socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+                socket.getOutputStream().write((line + "\n").getBytes(US_ASCII));
                 reply = in.readLine();
                 if (reply == null) {
                     throw new IOException("the guest closed the connection");

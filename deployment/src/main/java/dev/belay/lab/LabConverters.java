@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.lab.Lab.Direction;
 import java.time.Duration;
 import java.util.Arrays;
@@ -28,7 +30,7 @@ final class LabConverters {
                         + "' is not one of "
                         + Arrays.stream(type.getEnumConstants())
                                 .map(value -> value.name().toLowerCase(Locale.ROOT))
-                                .collect(Collectors.joining(", ")));
+                                .collect(joining(", ")));
     }
 
     static Duration parseDuration(String text) {

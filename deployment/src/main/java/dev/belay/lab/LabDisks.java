@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.util.stream.Collectors.joining;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -113,7 +115,7 @@ record LabDisks(Path labDirectory) {
                 .filter(server -> !server.equals(node))
                 .map(server -> mountPoint(server).toString().replace("'", "'\\''"))
                 .map("mkdir -p '%1$s'; mount -t tmpfs -o ro hidden '%1$s'\n"::formatted)
-                .collect(Collectors.joining());
+                .collect(joining());
     }
 
     private static boolean isMounted(Path directory) {

@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.Lab.Guest;
 import dev.belay.lab.Lab.Qemu;
@@ -191,7 +193,7 @@ record LabGuests(LabHandle lab) {
                 }
                 line.write(nextByte);
             }
-            return Optional.of(line.toString(StandardCharsets.UTF_8).strip());
+            return Optional.of(line.toString(UTF_8).strip());
         } catch (IOException e) {
             return Optional.empty();
         }

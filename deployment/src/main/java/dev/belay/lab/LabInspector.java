@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 
 /** Determines the status of the nodes in a {@link Lab}, and waits for them to become ready. */
@@ -36,7 +37,7 @@ record LabInspector(LabHandle lab) {
                 nodes.add(future.get());
             }
             return new LabStatus(lab.name(), lab.directory(), List.copyOf(nodes));
-        } catch (java.util.concurrent.ExecutionException e) {
+        } catch (ExecutionException e) {
             throw new LabException("cannot get node status: " + e.getCause(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

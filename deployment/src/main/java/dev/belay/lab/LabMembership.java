@@ -3,6 +3,7 @@ package dev.belay.lab;
 import dev.belay.lab.LabPlan.PlannedNode;
 import dev.belay.lab.LabPlan.Role;
 import dev.belay.os.TimeMark;
+import java.net.URI;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -93,7 +94,7 @@ record LabMembership(LabHandle lab) {
         new LabInspector(lab).awaitReady(List.of(name), READY_TIMEOUT);
     }
 
-    private static List<java.net.URI> peerApis(LabState state, String name) {
+    private static List<URI> peerApis(LabState state, String name) {
         return state.nodes().stream()
                 .filter(node -> !node.name().equals(name))
                 .map(LabState.Node::api)

@@ -1,5 +1,8 @@
 package dev.belay.lab;
 
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toMap;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
@@ -260,7 +263,7 @@ final class LabNetwork {
                                                         LabPlan.switchPort(node.name()),
                                                         duration.toSeconds(),
                                                         duration.toMillisPart()))
-                        .collect(Collectors.joining()));
+                        .collect(joining()));
     }
 
     /** Drops traffic between two nodes only. Earlier faults stay in effect. */
@@ -336,8 +339,8 @@ final class LabNetwork {
                                         .map(verb ->
                                                 pairCommand(verb, node, peer)
                                                         + pairCommand(verb, peer, node))
-                                        .collect(Collectors.joining()));
-        runNft(Stream.concat(portCommands, pairCommands).collect(Collectors.joining()));
+                                        .collect(joining()));
+        runNft(Stream.concat(portCommands, pairCommands).collect(joining()));
         removeRateLimit(node);
     }
 
@@ -367,7 +370,7 @@ final class LabNetwork {
                 listSetElements(switchNamespace, "list", "set", "bridge", "belay", "between");
         return lab.nodes().stream()
                 .collect(
-                        Collectors.toMap(
+                        toMap(
                                 LabState.Node::name,
                                 node -> {
                                     var port = LabPlan.switchPort(node.name());

@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -56,6 +58,6 @@ final class LabStatusFormatter {
                                         .formatted(fault.component().label(), fault.mode()));
         return Stream.concat(Stream.of(node.reason()), faults)
                 .filter(remark -> !remark.isEmpty())
-                .collect(Collectors.joining(", "));
+                .collect(joining(", "));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.util.stream.Collectors.joining;
+
 import java.nio.file.Path;
 import java.util.stream.Collectors;
 
@@ -72,7 +74,7 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
                                                         .formatted(
                                                                 node.clientAddress(),
                                                                 LabPlan.API_PORT))))
-                .collect(Collectors.joining("\n"));
+                .collect(joining("\n"));
     }
 
     /**
@@ -102,7 +104,7 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
                                         lab.fence().label(),
                                         quoted(LabPlan.namespace(lab.name(), node.name())),
                                         quoted(files.directoryOf(node.name()).toString())))
-                .collect(Collectors.joining("\n"));
+                .collect(joining("\n"));
     }
 
     private static String quoted(String value) {

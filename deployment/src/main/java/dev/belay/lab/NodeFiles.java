@@ -1,10 +1,15 @@
 package dev.belay.lab;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toMap;
+
 import dev.belay.lab.LabPlan.Role;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.net.URISyntaxException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
@@ -99,7 +104,7 @@ record NodeFiles(Path directory) {
             return files.map(Path::toString)
                     .filter(file -> file.endsWith(".jar"))
                     .sorted()
-                    .collect(Collectors.joining(File.pathSeparator));
+                    .collect(joining(File.pathSeparator));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -139,7 +144,7 @@ record NodeFiles(Path directory) {
             return Files.isDirectory(source)
                     ? source.resolve("../../../target/lib")
                     : source.resolveSibling(".");
-        } catch (java.net.URISyntaxException e) {
+        } catch (URISyntaxException e) {
             throw new IllegalStateException(e);
         }
     }
@@ -369,7 +374,7 @@ record NodeFiles(Path directory) {
 
     List<String> lastLogLines(int count) {
         try {
-            var lines = Files.readString(log(), StandardCharsets.ISO_8859_1).lines().toList();
+            var lines = Files.readString(log(), ISO_8859_1).lines().toList();
             return lines.subList(Math.max(0, lines.size() - count), lines.size());
         } catch (IOException e) {
             return List.of("(no log yet)");
@@ -378,7 +383,7 @@ record NodeFiles(Path directory) {
 
     /** Captures the nodes' environment, so that nodes started later get the same variables. */
     static Map<String, String> environment(Map<String, String> overrides) {
-        var variables = new java.util.TreeMap<>(belayEnvironment());
+        var variables = new TreeMap<>(belayEnvironment());
         // Set the same locale as the launcher script. In the C locale, Java treats file names as
         // ASCII.
         variables.put("LC_ALL", "C.UTF-8");
@@ -390,7 +395,7 @@ record NodeFiles(Path directory) {
         return System.getenv().entrySet().stream()
                 .filter(entry -> entry.getKey().startsWith("BELAY_"))
                 .collect(
-                        Collectors.toMap(
+                        toMap(
                                 Map.Entry::getKey,
                                 Map.Entry::getValue,
                                 (first, _) -> first,

@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -81,7 +83,7 @@ record NodeProcesses(String namespace) {
             if (!Files.readSymbolicLink(entry.resolve("ns/net")).toString().equals(link)) {
                 return;
             }
-            var stat = Files.readString(entry.resolve("stat"), StandardCharsets.ISO_8859_1);
+            var stat = Files.readString(entry.resolve("stat"), ISO_8859_1);
             // The program name is in parentheses, and may itself contain spaces and parentheses.
             var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
             var state = fields[0].charAt(0);
@@ -89,7 +91,7 @@ record NodeProcesses(String namespace) {
                 return;
             }
             var commandLine =
-                    Files.readString(entry.resolve("cmdline"), StandardCharsets.ISO_8859_1)
+                    Files.readString(entry.resolve("cmdline"), ISO_8859_1)
                             .replace('\0', ' ')
                             .strip();
             processes.add(

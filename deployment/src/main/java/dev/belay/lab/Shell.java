@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.os.Tool;
 import java.io.ByteArrayOutputStream;
 import java.io.File;
@@ -8,6 +10,7 @@ import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -63,7 +66,7 @@ final class Shell {
             }
             var result = running.finish();
             return new Result(
-                    result.status(), out.toString(StandardCharsets.UTF_8), result.output());
+                    result.status(), out.toString(UTF_8), result.output());
         } catch (IOException e) {
             throw new LabException("cannot run `" + args[0] + "`: " + e.getMessage(), e);
         } catch (InterruptedException e) {
@@ -73,7 +76,7 @@ final class Shell {
 
     /** Starts a process in a new session, so that it outlives this process. */
     static void startDetached(Path log, Map<String, String> environment, List<String> args) {
-        var command = new java.util.ArrayList<String>();
+        var command = new ArrayList<String>();
         command.add("setsid");
         command.add("--fork");
         command.addAll(args);

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Locale;
 
 /**
@@ -21,13 +22,13 @@ public record TestVm(
         int memoryMib,
         Disk disk,
         boolean bootsGuest,
-        java.time.Duration bootTimeout,
+        Duration bootTimeout,
         boolean fastPath) {
     public static final String KERNEL_OPTIONS =
             "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 cryptomgr.notests";
 
     private static final int DISK_MIB = 64;
-    private static final java.time.Duration DEFAULT_BOOT_TIMEOUT = java.time.Duration.ofSeconds(60);
+    private static final Duration DEFAULT_BOOT_TIMEOUT = Duration.ofSeconds(60);
 
     public enum Disk {
         /** A file on storage that all servers share. */
@@ -62,10 +63,10 @@ public record TestVm(
 
     /** Returns a copy that boots nothing, for tests that only need a running QEMU. */
     public TestVm withoutGuest() {
-        return new TestVm(name, level, memoryMib, disk, false, java.time.Duration.ZERO, fastPath);
+        return new TestVm(name, level, memoryMib, disk, false, Duration.ZERO, fastPath);
     }
 
-    public TestVm withBootTimeout(java.time.Duration timeout) {
+    public TestVm withBootTimeout(Duration timeout) {
         return new TestVm(name, level, memoryMib, disk, bootsGuest, timeout, fastPath);
     }
 

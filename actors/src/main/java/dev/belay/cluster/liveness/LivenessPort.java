@@ -1,5 +1,7 @@
 package dev.belay.cluster.liveness;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.lease.LeaseAuthority;
 import dev.belay.cluster.version.ClusterVersion;
@@ -14,6 +16,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
@@ -363,7 +366,7 @@ public final class LivenessPort implements AutoCloseable {
         }
     }
 
-    static final java.nio.charset.Charset ASCII = StandardCharsets.US_ASCII;
+    static final Charset ASCII = US_ASCII;
 
     static BufferedReader reader(Socket connection) throws IOException {
         return new BufferedReader(

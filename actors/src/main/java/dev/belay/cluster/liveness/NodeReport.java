@@ -1,5 +1,8 @@
 package dev.belay.cluster.liveness;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.status.Concern;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
@@ -40,8 +43,8 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
                                                 problem.title(),
                                                 problem.explanation(),
                                                 problem.remedy())))
-                .map(field -> URLEncoder.encode(field, StandardCharsets.UTF_8))
-                .collect(Collectors.joining(" ", REQUEST + " ", ""));
+                .map(field -> URLEncoder.encode(field, UTF_8))
+                .collect(joining(" ", REQUEST + " ", ""));
     }
 
     /**
@@ -53,7 +56,7 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
             var fields =
                     Stream.of(line.split(" ", -1))
                             .skip(2)
-                            .map(field -> URLDecoder.decode(field, StandardCharsets.UTF_8))
+                            .map(field -> URLDecoder.decode(field, UTF_8))
                             .toList();
             if (!line.startsWith(REQUEST + " ") || fields.size() % FIELDS_PER_PROBLEM != 2) {
                 return Optional.empty();

@@ -1,5 +1,7 @@
 package dev.belay.cluster.liveness;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.PartitionView;
@@ -186,7 +188,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     /** Starts probing new servers, and stops probing servers that have left the cluster. */
     private void updateProbes() {
         var servers = directory.servers();
-        var names = servers.stream().map(NodeDirectory.Node::name).collect(Collectors.toSet());
+        var names = servers.stream().map(NodeDirectory.Node::name).collect(toSet());
         for (var probedServer : List.copyOf(probeCancelers.keySet())) {
             if (!names.contains(probedServer)) {
                 Objects.requireNonNull(probeCancelers.remove(probedServer)).run();
@@ -356,7 +358,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                                                 CollectionConverters.asJava(observers).stream()
                                                         .flatMap(observer ->
                                                                 nameOf(observer).stream())
-                                                        .collect(Collectors.toSet()))));
+                                                        .collect(toSet()))));
         return observersByNode;
     }
 

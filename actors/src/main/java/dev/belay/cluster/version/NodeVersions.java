@@ -1,5 +1,7 @@
 package dev.belay.cluster.version;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.model.ServerName;
 import java.util.HashMap;
@@ -54,7 +56,7 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
                             + (build.release().isEmpty() ? "an older version" : build.release());
                 })
                 .collect(
-                        Collectors.joining(
+                        joining(
                                 ", ",
                                 "This requires Belay %s on all nodes: "
                                         .formatted(BuildVersion.current().release()),

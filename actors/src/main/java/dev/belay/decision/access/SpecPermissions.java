@@ -1,5 +1,7 @@
 package dev.belay.decision.access;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.model.ClusterImage;
 import dev.belay.model.spec.KernelBoot;
 import dev.belay.model.spec.VmSpec;
@@ -48,7 +50,7 @@ public final class SpecPermissions {
         var permittedBridges =
                 permittedVms.stream()
                         .flatMap(vm -> bridges(vm).stream())
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         return denyIfAny(
                         difference(
                                 files(requestedSpec),
@@ -94,7 +96,7 @@ public final class SpecPermissions {
                                 .map(image -> new HostResource("medium", image)),
                         spec.boot().stream().flatMap(SpecPermissions::files))
                 .flatMap(files -> files)
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     private static Stream<HostResource> files(KernelBoot boot) {
@@ -107,6 +109,6 @@ public final class SpecPermissions {
         return spec.nics().stream()
                 .map(nic -> nic.bridge() + nic.vlan().map(id -> ":" + id).orElse(""))
                 .map(network -> new HostResource("bridge", network))
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 }

@@ -1,5 +1,8 @@
 package dev.belay.decision.alert;
 
+import static java.util.stream.Collectors.toMap;
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.alert.Alert.Transition;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.VmName;
@@ -91,7 +94,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         return new AlertTracker(
                 openAlerts.stream()
                         .collect(
-                                Collectors.toMap(
+                                toMap(
                                         alert -> alert.concern().id(),
                                         alert ->
                                                 TrackedProblem.of(
@@ -226,7 +229,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
 
     private static Set<VmName> affectedVms(Concern concern) {
         return Stream.concat(concern.downVms().stream(), concern.unprotectedVms().stream())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     private static Optional<TrackedProblem> onProblemAbsent(

@@ -1,5 +1,7 @@
 package dev.belay.decision.cluster;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
@@ -59,7 +61,7 @@ public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsiv
         return unresponsive.isEmpty()
                 ? "the cluster has too few voting nodes (%d). Add a witness"
                         .formatted(voters.size())
-                : unresponsive.stream().map(ServerName::value).collect(Collectors.joining(" and "))
+                : unresponsive.stream().map(ServerName::value).collect(joining(" and "))
                         + (unresponsive.size() == 1 ? " is" : " are")
                         + " not responding";
     }

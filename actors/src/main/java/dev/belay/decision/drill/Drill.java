@@ -1,5 +1,7 @@
 package dev.belay.decision.drill;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Forecast;
@@ -180,7 +182,7 @@ public record Drill(
                 cluster.nodes().stream()
                         .filter(other -> other.status().isLost())
                         .map(other -> other.name().value())
-                        .collect(Collectors.joining(" and "));
+                        .collect(joining(" and "));
         if (!offlineNodes.isEmpty()) {
             return Optional.of(
                     "Cannot run a drill with %s offline: a drill tests one failure at a time"

@@ -1,5 +1,7 @@
 package dev.belay.decision.membership;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.membership.MemberList.Member;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -31,7 +33,7 @@ final class VoterSelection {
                                 (Member node) -> voterCount == 1 || !isFirstWitness(node, nodes))
                         .thenComparing(node -> !node.hasVote()));
         var voterNames =
-                ranked.stream().limit(voterCount).map(Member::name).collect(Collectors.toSet());
+                ranked.stream().limit(voterCount).map(Member::name).collect(toSet());
         var updated = new ArrayList<Member>();
         long raftIdsIssued = previouslyIssued;
         for (var node : nodes) {

@@ -6,6 +6,7 @@ import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -333,7 +334,7 @@ public record ServerLiveness(
                             observer,
                             describeWatchdogProbes(server)));
         }
-        observations.sort(java.util.Comparator.comparing(Evidence::at));
+        observations.sort(Comparator.comparing(Evidence::at));
         return observations;
     }
 

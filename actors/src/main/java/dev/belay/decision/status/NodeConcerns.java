@@ -1,5 +1,7 @@
 package dev.belay.decision.status;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.Component;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
@@ -8,6 +10,7 @@ import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -131,7 +134,7 @@ final class NodeConcerns {
     private ClusterView withNodeRecovered(ClusterView view) {
         // Clear the capacity shortages, because they were computed without this server.
         return withServerChanged(view, ServerView::asRecovered)
-                .with(Map.<dev.belay.model.VmName, ClusterView.Shortage>of())
+                .with(Map.<VmName, ClusterView.Shortage>of())
                 .with(view.votes().withResponding(node.name(), true));
     }
 
@@ -194,7 +197,7 @@ final class NodeConcerns {
                         .map(ServerName::value)
                         // Report each pair of nodes only once.
                         .filter(other -> name.value().compareTo(other) < 0)
-                        .collect(Collectors.joining(", "));
+                        .collect(joining(", "));
         if (!unreachablePeers.isEmpty()) {
             add(
                     Kind.NETWORK,

@@ -1,5 +1,7 @@
 package dev.belay.decision.status;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
@@ -18,6 +20,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
@@ -104,9 +107,9 @@ record RootCause(
                                 " VM %s: %s"
                                         .formatted(
                                                 vm.name(), VmExplanation.of(vm, view)))
-                        .collect(Collectors.joining());
+                        .collect(joining());
         return new Concern(
-                kind.name().toLowerCase(java.util.Locale.ROOT) + "/" + subject,
+                kind.name().toLowerCase(Locale.ROOT) + "/" + subject,
                 kind,
                 affected.stream().anyMatch(this::isStuck) ? Urgency.NOW : urgency,
                 since,

@@ -1,5 +1,7 @@
 package dev.belay.cli.access;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
@@ -102,7 +104,7 @@ public final class AccountCommands {
             return connection.run(session -> {
                 var stdin =
                         new BufferedReader(
-                                new InputStreamReader(System.in, StandardCharsets.UTF_8));
+                                new InputStreamReader(System.in, UTF_8));
                 var body =
                         ApiClient.MAPPER
                                 .createObjectNode()

@@ -1,5 +1,7 @@
 package dev.belay.cli.access;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
@@ -88,7 +90,7 @@ public final class LoginCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         var node = nodeUri();
-        var stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        var stdin = new BufferedReader(new InputStreamReader(System.in, UTF_8));
         return ConnectionOptions.run(spec, () -> logIn(node, stdin));
     }
 

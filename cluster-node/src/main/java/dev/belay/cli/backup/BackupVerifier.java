@@ -1,5 +1,7 @@
 package dev.belay.cli.backup;
 
+import static java.util.stream.Collectors.groupingBy;
+
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
 import dev.belay.backup.BackupVerification;
@@ -106,7 +108,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                                                         !origin.clusterId().equals(clusterId.get()))
                                                 .isEmpty())
                         .collect(
-                                Collectors.groupingBy(other ->
+                                groupingBy(other ->
                                         other.origin()
                                                 .map(origin -> origin.vmId() + origin.series())
                                                 .orElse("")));

@@ -1,5 +1,7 @@
 package dev.belay.cli.client;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -250,7 +252,7 @@ public final class ApiClient implements AutoCloseable {
     public record Content(String type, byte[] bytes) {
         public static Content json(JsonNode body) {
             return new Content(
-                    "application/json", body.toString().getBytes(StandardCharsets.UTF_8));
+                    "application/json", body.toString().getBytes(UTF_8));
         }
     }
 
@@ -312,7 +314,7 @@ public final class ApiClient implements AutoCloseable {
                 throwIfError(response.statusCode(), body.readAllBytes());
             }
         }
-        return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
+        return new BufferedReader(new InputStreamReader(response.body(), UTF_8));
     }
 
     /** Starts a background task on the cluster. The response describes the task. */
@@ -482,7 +484,7 @@ public final class ApiClient implements AutoCloseable {
     }
 
     private static void throwIfError(int status, byte[] body) {
-        requireSuccess(parse(status, new String(body, StandardCharsets.UTF_8), true));
+        requireSuccess(parse(status, new String(body, UTF_8), true));
     }
 
     private static Response requireSuccess(Response response) {

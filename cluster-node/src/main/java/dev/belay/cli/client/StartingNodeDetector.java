@@ -1,5 +1,7 @@
 package dev.belay.cli.client;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
@@ -49,7 +51,7 @@ final class StartingNodeDetector {
         try {
             var commandLine = Files.readAllBytes(procDirectory.resolve("cmdline"));
             return NODE_COMMAND_LINE
-                            .matcher(new String(commandLine, StandardCharsets.ISO_8859_1))
+                            .matcher(new String(commandLine, ISO_8859_1))
                             .find()
                     && networkNamespace(procDirectory)
                             .equals(networkNamespace(PROC.resolve("self")));

@@ -1,5 +1,7 @@
 package dev.belay.cli.common;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.cli.client.CliException;
 import dev.belay.tls.ClientTls;
 import java.io.IOException;
@@ -94,7 +96,7 @@ public final class AuthOptions {
 
     private static String readFile(Path file) {
         try {
-            return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
+            return new String(Files.readAllBytes(file), ISO_8859_1);
         } catch (IOException e) {
             throw new CliException(
                     "Cannot read the token file %s (%s)."

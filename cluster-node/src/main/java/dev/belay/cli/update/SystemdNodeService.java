@@ -1,5 +1,7 @@
 package dev.belay.cli.update;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.cli.client.CliException;
@@ -40,7 +42,7 @@ final class SystemdNodeService implements NodeService {
         var jarDir = versionDir.toRealPath() + "/lib/";
         var cmdline = process.resolve("cmdline");
         if (!Files.isRegularFile(cmdline)
-                || !new String(Files.readAllBytes(cmdline), StandardCharsets.ISO_8859_1)
+                || !new String(Files.readAllBytes(cmdline), ISO_8859_1)
                         .contains("\0" + jarDir)) {
             return false;
         }

@@ -1,5 +1,7 @@
 package dev.belay.cli.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.backup.BackupList;
@@ -222,7 +224,7 @@ final class SnapshotCommands {
                             .stream()
                             .flatMap(row -> row.path("detaches").valueStream())
                             .map(JsonNode::asText)
-                            .collect(Collectors.joining(", "));
+                            .collect(joining(", "));
             return "Power off %s and discard all changes since %s%s?"
                     .formatted(
                             name,

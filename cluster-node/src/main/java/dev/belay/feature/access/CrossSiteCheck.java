@@ -1,5 +1,7 @@
 package dev.belay.feature.access;
 
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
 import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
 import dev.belay.http.Problem;
@@ -48,7 +50,7 @@ final class CrossSiteCheck {
         allowedOrigins =
                 nodes.stream()
                         .map(node -> AllowedHosts.authority(node.api()).toLowerCase(Locale.ROOT))
-                        .collect(Collectors.toUnmodifiableSet());
+                        .collect(toUnmodifiableSet());
     }
 
     /** Returns an error if the request may come from another site's page, or else empty. */

@@ -1,5 +1,7 @@
 package dev.belay.feature.access;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Base64;
@@ -126,7 +128,7 @@ final class PasswordHash {
                         .withSalt(salt)
                         .build());
         var hash = new byte[length];
-        generator.generateBytes(password.getBytes(StandardCharsets.UTF_8), hash);
+        generator.generateBytes(password.getBytes(UTF_8), hash);
         return hash;
     }
 }

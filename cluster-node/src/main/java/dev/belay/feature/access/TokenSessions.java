@@ -1,5 +1,7 @@
 package dev.belay.feature.access;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
@@ -145,7 +147,7 @@ public final class TokenSessions {
     private static RevokedSessions load(Path file) {
         try {
             return RevokedSessions.NONE.with(
-                    Files.readAllLines(file, StandardCharsets.ISO_8859_1).stream()
+                    Files.readAllLines(file, ISO_8859_1).stream()
                             .flatMap(line -> TokenSession.parse(line).stream())
                             .toList());
         } catch (IOException e) {

@@ -1,5 +1,8 @@
 package dev.belay.feature.alert;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.config.MailAccount;
 import dev.belay.config.MailAccount.Tls;
 import dev.belay.decision.alert.Alert;
@@ -150,7 +153,7 @@ final class AlertMailer {
                 cause = cause.getCause()) {
             reasons.add(String.valueOf(cause.getMessage() == null ? cause : cause.getMessage()));
         }
-        return reasons.stream().map(String::strip).distinct().collect(Collectors.joining("; "));
+        return reasons.stream().map(String::strip).distinct().collect(joining("; "));
     }
 
     private void transmit(
@@ -223,7 +226,7 @@ final class AlertMailer {
         var message = new FixedIdMessage(session, messageId(alert, messageIdSuffix(alert)));
         message.setFrom(new InternetAddress(account.from(), "Belay"));
         message.setRecipients(RecipientType.TO, String.join(",", account.to()));
-        message.setSubject(AlertText.title(alert), StandardCharsets.UTF_8.name());
+        message.setSubject(AlertText.title(alert), UTF_8.name());
         message.setSentDate(Date.from(Instant.now()));
         // Suppresses out-of-office replies.
         message.setHeader("Auto-Submitted", "auto-generated");
@@ -262,7 +265,7 @@ final class AlertMailer {
                         alert.startedAt().toString());
         return "<%s.%s@%s>"
                 .formatted(
-                        UUID.nameUUIDFromBytes(alertKey.getBytes(StandardCharsets.UTF_8)),
+                        UUID.nameUUIDFromBytes(alertKey.getBytes(UTF_8)),
                         suffix,
                         account.from().substring(account.from().indexOf('@') + 1));
     }

@@ -1,5 +1,7 @@
 package dev.belay.feature.alert;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.ServerName;
@@ -86,7 +88,7 @@ final class AlertOutbox implements AlertChannel {
                                 alert.hasEnded()
                                         && openIds.contains(alert.concern().id())
                                         && !isSuperseded.test(alert.concern()))
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         pendingByProblemId.forEach((id, queuedAlerts) -> {
             if (!openIds.contains(id) && !queuedAlerts.getLast().hasEnded()) {
                 queuedAlerts.removeLast();
@@ -103,7 +105,7 @@ final class AlertOutbox implements AlertChannel {
 
     /** Returns the IDs of the problems that have undelivered alerts. */
     synchronized Set<String> pendingIds() {
-        return dueAlerts().map(alert -> alert.concern().id()).collect(Collectors.toSet());
+        return dueAlerts().map(alert -> alert.concern().id()).collect(toSet());
     }
 
     @Override

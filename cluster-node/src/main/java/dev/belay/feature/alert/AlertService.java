@@ -1,5 +1,7 @@
 package dev.belay.feature.alert;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
@@ -146,7 +148,7 @@ final class AlertService {
                 cluster.nodes().stream()
                         .map(ObservedNode::name)
                         .filter(node -> reader.report(node).isPresent())
-                        .collect(Collectors.toSet());
+                        .collect(toSet());
         var resolution =
                 new AlertResolution(
                         cluster,
@@ -195,7 +197,7 @@ final class AlertService {
     Set<String> undeliveredIds() {
         return outboxes.stream()
                 .flatMap(outbox -> outbox.pendingIds().stream())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     /** Returns a problem for each kind of channel whose last attempt failed. */

@@ -1,5 +1,7 @@
 package dev.belay.feature.alert;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.alert.Alert;
 import dev.belay.http.Json;
 import dev.belay.input.PlainText;
@@ -64,7 +66,7 @@ final class AlertText {
                                 labeled("Down", formatNames(concern.downVms())),
                                 labeled("Not protected", formatNames(concern.unprotectedVms())))
                         .filter(line -> !line.isEmpty())
-                        .collect(Collectors.joining("\n"));
+                        .collect(joining("\n"));
     }
 
     private static String formatNames(List<VmName> vms) {
@@ -72,7 +74,7 @@ final class AlertText {
                 vms.stream()
                         .limit(MAX_VM_NAMES)
                         .map(VmName::value)
-                        .collect(Collectors.joining(", "));
+                        .collect(joining(", "));
         return vms.size() <= MAX_VM_NAMES
                 ? listedNames
                 : "%s and %d more".formatted(listedNames, vms.size() - MAX_VM_NAMES);

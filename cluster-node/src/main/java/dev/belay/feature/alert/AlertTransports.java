@@ -1,5 +1,7 @@
 package dev.belay.feature.alert;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.decision.alert.Alert;
 import dev.belay.os.Tool;
 import java.io.IOException;
@@ -115,13 +117,13 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
         if (process.exitValue() == 0) {
             return "";
         }
-        var output = execution.output(OUTPUT_DRAIN_TIMEOUT).getBytes(StandardCharsets.UTF_8);
+        var output = execution.output(OUTPUT_DRAIN_TIMEOUT).getBytes(UTF_8);
         var truncatedOutput =
                 new String(
                         output,
                         0,
                         Math.min(output.length, MAX_OUTPUT_BYTES),
-                        StandardCharsets.UTF_8);
+                        UTF_8);
         return "exited with status %d. %s"
                 .formatted(process.exitValue(), truncatedOutput.strip())
                 .strip();

@@ -1,5 +1,8 @@
 package dev.belay.feature.alert;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.alert.Alert;
@@ -84,14 +87,14 @@ record Webhook(String url, String format) {
                         ? "OK"
                         : openAlerts.stream()
                                 .map(AlertText::title)
-                                .collect(Collectors.joining("; "));
+                                .collect(joining("; "));
         return Payload.get(
                 "%s?status=%s&msg=%s"
                         .formatted(
                                 url.replaceFirst("[?#].*", ""),
                                 openAlerts.isEmpty() ? "up" : "down",
                                 URLEncoder.encode(
-                                        truncate(text, MAX_TITLE_BYTES), StandardCharsets.UTF_8)));
+                                        truncate(text, MAX_TITLE_BYTES), UTF_8)));
     }
 
     /**
@@ -174,7 +177,7 @@ record Webhook(String url, String format) {
 
     private static String truncate(String text, int maxBytes) {
         var input = CharBuffer.wrap(text);
-        StandardCharsets.UTF_8.newEncoder().encode(input, ByteBuffer.allocate(maxBytes), true);
+        UTF_8.newEncoder().encode(input, ByteBuffer.allocate(maxBytes), true);
         return input.hasRemaining() ? text.substring(0, input.position()) + "…" : text;
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.feature.alert;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.os.Threads;
 import dev.belay.tls.ClientTls;
 import java.io.IOException;
@@ -79,13 +81,13 @@ final class WebhookClient {
         var request = HttpRequest.newBuilder().header("User-Agent", "Belay");
         if (userInfo.find()) {
             var credentials =
-                    URLDecoder.decode(userInfo.group(2).replace("+", "%2B"), StandardCharsets.UTF_8)
+                    URLDecoder.decode(userInfo.group(2).replace("+", "%2B"), UTF_8)
                             + (userInfo.group(2).contains(":") ? "" : ":");
             request.header(
                     "Authorization",
                     "Basic "
                             + Base64.getEncoder()
-                                    .encodeToString(credentials.getBytes(StandardCharsets.UTF_8)));
+                                    .encodeToString(credentials.getBytes(UTF_8)));
         }
         request.uri(URI.create(userInfo.replaceFirst("$1")));
         payload.headers().forEach(request::header);
@@ -115,7 +117,7 @@ final class WebhookClient {
                                 ? "use the redirect target instead: " + location.get()
                                 : new String(
                                         body.readNBytes(MAX_RESPONSE_BYTES),
-                                        StandardCharsets.UTF_8);
+                                        UTF_8);
                 return "HTTP status "
                         + response.statusCode()
                         + (detail.isBlank() ? "" : ": " + detail);

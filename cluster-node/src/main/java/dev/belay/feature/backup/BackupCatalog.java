@@ -1,5 +1,7 @@
 package dev.belay.feature.backup;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupOwner;
@@ -83,7 +85,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                                 reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION
                                         ? 1
                                         : MAX_VM_IDS)
-                        .collect(Collectors.joining(" "));
+                        .collect(joining(" "));
         return owner.targets().isEmpty()
                 ? Map.of()
                 : Handlers.await(

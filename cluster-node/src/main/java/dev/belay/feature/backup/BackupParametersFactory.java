@@ -1,5 +1,7 @@
 package dev.belay.feature.backup;
 
+import static java.util.stream.Collectors.toSet;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.backup.BackupParameters;
@@ -56,7 +58,7 @@ final class BackupParametersFactory {
                                 vm.vm().intent().revert().stream()
                                         .flatMap(revert -> revert.spec().files())))
                 .map(path -> String.valueOf(Path.of(path).getParent()))
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     /**

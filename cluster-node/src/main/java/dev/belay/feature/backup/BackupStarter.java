@@ -1,5 +1,7 @@
 package dev.belay.feature.backup;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
@@ -139,7 +141,7 @@ record BackupStarter(
                                         .formatted(
                                                 refusal.getValue(),
                                                 refusal.getKey().replaceFirst("\\.$", "")))
-                        .collect(Collectors.joining(". ")));
+                        .collect(joining(". ")));
     }
 
     private Reply<Source<ProgressLine, ?>> recordDiskJob(

@@ -1,5 +1,8 @@
 package dev.belay.feature.image;
 
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toMap;
+
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.access.Role;
@@ -301,7 +304,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 dependentVms.size() == 1 ? "VM" : "VMs",
                                 dependentVms.stream()
                                         .map(VmName::value)
-                                        .collect(Collectors.joining(", "))),
+                                        .collect(joining(", "))),
                 "Eject the image (belay vm eject), or delete the VMs that use it. A mirrored disk no longer needs its image once it holds data: replace image with sizeMiB in the specification (belay vm change -f).");
     }
 
@@ -334,6 +337,6 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         }
         var replies = Handlers.await(api.servers().askAll(ServerQueryHandler.ListImages::new));
         return replies.entrySet().stream()
-                .collect(Collectors.toMap(Map.Entry::getKey, reply -> reply.getValue().problems()));
+                .collect(toMap(Map.Entry::getKey, reply -> reply.getValue().problems()));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.feature.image;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.cluster.Singletons;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
@@ -60,7 +62,7 @@ final class ImageSync {
     private Set<String> filesUsedByVms() {
         return node.reader().vms().stream()
                 .flatMap(vm -> vm.spec().files())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.belay.feature.importing;
 
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.http.ApiContext;
@@ -125,7 +127,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
             throw invalidSource(
                     blockingErrors.stream()
                             .map(Throwable::getMessage)
-                            .collect(Collectors.joining(" ")),
+                            .collect(joining(" ")),
                     blockingErrors.getFirst().remedy());
         }
         if (plan.vms().stream().anyMatch(vm -> vm.sourceDisks().isEmpty())) {

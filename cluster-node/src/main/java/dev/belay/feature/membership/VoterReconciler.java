@@ -1,5 +1,7 @@
 package dev.belay.feature.membership;
 
+import static java.util.stream.Collectors.toMap;
+
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.Singletons;
 import dev.belay.config.HostAddress;
@@ -30,7 +32,7 @@ record VoterReconciler(ClusterModel model, RaftJournal journal, int raftPort) {
                 members.nodes().stream()
                         .filter(Member::hasVote)
                         .collect(
-                                Collectors.toMap(
+                                toMap(
                                         Member::raftId,
                                         node ->
                                                 HostAddress.withBrackets(node.address())

@@ -1,5 +1,7 @@
 package dev.belay.feature.server;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
@@ -134,7 +136,7 @@ public record NodeView(
                         .formatted(
                                 node.cutOffFrom().stream()
                                         .map(ServerName::value)
-                                        .collect(Collectors.joining(", ")));
+                                        .collect(joining(", ")));
     }
 
     private static String describeClockSkew(NodeInfo node) {
@@ -166,7 +168,7 @@ public record NodeView(
                         " "
                                 + ServerExplanation.asSentence(
                                         ServerExplanation.unhealthyReason(component)))
-                .collect(Collectors.joining());
+                .collect(joining());
     }
 
     /**

@@ -1,5 +1,8 @@
 package dev.belay.feature.status;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.groupingBy;
+
 import dev.belay.cluster.lease.DurationHistogram;
 import dev.belay.cluster.lease.DurationHistogram.Snapshot;
 import dev.belay.decision.Component.Health;
@@ -119,7 +122,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return out.toString(StandardCharsets.UTF_8);
+        return out.toString(UTF_8);
     }
 
     private static GaugeSnapshot gauge(
@@ -401,7 +404,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                 "Number of open problems, as shown by belay status. Action is required if urgency is now or soon.",
                 status.concerns().stream()
                         .collect(
-                                Collectors.groupingBy(
+                                groupingBy(
                                         concern ->
                                                 List.of(
                                                         enumLabel(concern.kind()),

@@ -7,6 +7,7 @@ import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -78,7 +79,7 @@ public record OverviewView(
                             .filter(_ -> !(state instanceof FailingOver))
                             .map(RunRight::server),
                     RunRights.secondary(state).map(RunRight::server),
-                    state instanceof dev.belay.decision.vm.state.VmState.Lockstep,
+                    state instanceof VmState.Lockstep,
                     state instanceof Syncing syncing
                             ? Optional.of(syncing.percent())
                             : Optional.empty(),

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
@@ -42,7 +44,7 @@ record CdromChange(String drive, Optional<String> image) {
                                             ? "none"
                                             : spec.cdroms().stream()
                                                     .map(CdromSpec::name)
-                                                    .collect(Collectors.joining(", "))),
+                                                    .collect(joining(", "))),
                     "To add a drive, stop the VM, add the drive to 'cdroms' in its specification, and run belay vm change -f <file>.");
         }
         return spec.withCdroms(

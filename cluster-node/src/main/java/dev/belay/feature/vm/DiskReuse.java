@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
@@ -152,10 +154,10 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                         spec.name(),
                         orphans.disks().stream()
                                 .map(DiskSpec::name)
-                                .collect(Collectors.joining(", ")),
+                                .collect(joining(", ")),
                         orphans.upToDateServers().stream()
                                 .map(ServerName::value)
-                                .collect(Collectors.joining(" and ")),
+                                .collect(joining(" and ")),
                         orphans.lastEpoch());
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.image.Images;
@@ -130,6 +132,6 @@ record ImageResolver(Images images) {
                         .map(ClusterImage::name)
                         .sorted()
                         .limit(10)
-                        .collect(Collectors.joining(", "));
+                        .collect(joining(", "));
     }
 }

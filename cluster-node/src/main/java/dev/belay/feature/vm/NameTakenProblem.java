@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.feature.vm.SpecDifferences.Difference;
 import dev.belay.http.Problem;
@@ -39,7 +41,7 @@ final class NameTakenProblem {
                                         name,
                                         differences.stream()
                                                 .map(Difference::describe)
-                                                .collect(Collectors.joining("; "))),
+                                                .collect(joining("; "))),
                         "To change it: belay vm change -f <file>, or PUT /api/v1/vms/%s. To create a second VM, choose another name."
                                 .formatted(name),
                         Map.of("asDescribed", false, "differences", differences));

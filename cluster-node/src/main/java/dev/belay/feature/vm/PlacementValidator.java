@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.cluster.ClusterView.ServerView;
@@ -111,7 +113,7 @@ record PlacementValidator(ClusterReader reader) {
                                 + ": "
                                 + group.getKey().stream()
                                         .map(ReplyAwaiter::asSentence)
-                                        .collect(Collectors.joining(" ")))
+                                        .collect(joining(" ")))
                 .toList();
     }
 

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.DiskChange;
@@ -113,6 +115,6 @@ final class ReplacedDisks {
     private static String describeServers(OrphanedDisks disks) {
         return disks.upToDateServers().stream()
                 .map(ServerName::value)
-                .collect(Collectors.joining(" and "));
+                .collect(joining(" and "));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
@@ -138,7 +140,7 @@ record SpecPatch(
                                     FieldReader.toDisplayText(diskName),
                                     spec.disks().stream()
                                             .map(DiskSpec::name)
-                                            .collect(Collectors.joining(", "))));
+                                            .collect(joining(", "))));
         }
         if (match.get().isInternal()) {
             throw refusal(

@@ -1,5 +1,8 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.decision.VmInput;
@@ -180,7 +183,7 @@ record VmCreationHandler(
             return;
         }
         var names =
-                existingVms.stream().map(vm -> vm.name()).collect(Collectors.toSet());
+                existingVms.stream().map(vm -> vm.name()).collect(toSet());
         if (names.size() + requested.stream().filter(vm -> !names.contains(vm.name())).count()
                 > maxVms) {
             throw new ProblemException(
@@ -310,7 +313,7 @@ record VmCreationHandler(
                     var names =
                             cycle.stream()
                                     .map(caller::describeVm)
-                                    .collect(Collectors.joining(" after "));
+                                    .collect(joining(" after "));
                     throw RequestBody.invalid(
                             Code.INVALID_SPEC,
                             List.of(

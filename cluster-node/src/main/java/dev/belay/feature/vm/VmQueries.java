@@ -1,5 +1,8 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.toMap;
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -70,7 +73,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                                 ServerQueries.DEFAULT_TIMEOUT));
         return reachableServers.stream()
                 .collect(
-                        Collectors.toMap(
+                        toMap(
                                 server -> server,
                                 server -> replies.getOrDefault(server, NO_RESPONSE)));
     }
@@ -79,7 +82,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     Map<ServerName, List<DiskFile>> diskFiles() {
         var replies = Handlers.await(servers.askAll(ServerQueryHandler.ListDisks::new));
         return replies.entrySet().stream()
-                .collect(Collectors.toMap(Map.Entry::getKey, reply -> reply.getValue().files()));
+                .collect(toMap(Map.Entry::getKey, reply -> reply.getValue().files()));
     }
 
     /** Removes a disk file. Returns the server's reason for refusing, or empty on success. */
@@ -165,7 +168,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 .filter(vm -> vm instanceof VmState.Starting || vm instanceof VmState.Syncing)
                 .flatMap(vm -> RunRights.current(vm).stream())
                 .map(RunRight::server)
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     /**

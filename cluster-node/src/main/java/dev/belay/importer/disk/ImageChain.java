@@ -1,5 +1,7 @@
 package dev.belay.importer.disk;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -193,7 +195,7 @@ record ImageChain(List<Layer> layers) {
     }
 
     private static String probeFormat(FileSlice file) throws IOException {
-        var head = new String(file.head(512), StandardCharsets.ISO_8859_1);
+        var head = new String(file.head(512), ISO_8859_1);
         return Map.of("QFI\u00fb", "qcow2", "KDMV", "vmdk", "vhdxfile", "vhdx", "conectix", "vpc")
                 .entrySet()
                 .stream()

@@ -1,5 +1,7 @@
 package dev.belay.importer.disk;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.importer.ForeignVm;
 import dev.belay.importer.ImportException;
 import dev.belay.qemu.image.ImageContent;
@@ -179,7 +181,7 @@ final class ImportedDiskValidator {
      * header, which is always in the second sector.
      */
     void warnIfPartitionedFor4kSectors(ForeignVm.Disk disk, Path raw) throws IOException {
-        var head = new String(FileSlice.of(raw).head(8192), StandardCharsets.ISO_8859_1);
+        var head = new String(FileSlice.of(raw).head(8192), ISO_8859_1);
         if (head.startsWith("EFI PART", 4096) && !head.startsWith("EFI PART", 512)) {
             warn(
                     "Disk %s is partitioned for 4 KiB sectors, but Belay's disks have 512 bytes, so the guest will not find its partitions."

@@ -1,5 +1,7 @@
 package dev.belay.importer.disk;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.importer.ImportException;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
@@ -42,7 +44,7 @@ final class TarArchives {
                 || isZstd(head)
                 || TarArchiveInputStream.matches(head, head.length)
                 // XenServer writes headers without the ustar magic.
-                || new String(head, StandardCharsets.ISO_8859_1).startsWith("ova.xml\0");
+                || new String(head, ISO_8859_1).startsWith("ova.xml\0");
     }
 
     static boolean isGzip(byte[] head) {

@@ -1,5 +1,8 @@
 package dev.belay.importer.disk;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+
 import dev.belay.importer.ImportException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -125,7 +128,7 @@ final class VhdxReader {
         crc.update(raw);
         return Optional.of(bytes)
                 .filter(_ -> (int) crc.getValue() == expectedCrc)
-                .filter(_ -> new String(raw, 0, 4, StandardCharsets.US_ASCII).equals(signature));
+                .filter(_ -> new String(raw, 0, 4, US_ASCII).equals(signature));
     }
 
     private Map<String, Range> parseEntries(
@@ -169,7 +172,7 @@ final class VhdxReader {
 
     private String readString(long offset, short length) {
         return new String(
-                read(offset, Short.toUnsignedInt(length)).array(), StandardCharsets.UTF_16LE);
+                read(offset, Short.toUnsignedInt(length)).array(), UTF_16LE);
     }
 
     long size() {

@@ -1,5 +1,8 @@
 package dev.belay.importer.disk;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.importer.ForeignVm;
 import dev.belay.importer.ImportException;
 import dev.belay.importer.VmDescriptionParser;
@@ -75,7 +78,7 @@ final class VmExport {
         var file = Files.isDirectory(path) ? findDescription(path.toRealPath()) : path.toRealPath();
         var wholeFile = FileSlice.of(file);
         var head = wholeFile.head(512);
-        if (new String(head, StandardCharsets.ISO_8859_1).startsWith("VMA\0")
+        if (new String(head, ISO_8859_1).startsWith("VMA\0")
                 || file.toString().matches(".*\\.vma\\.(gz|lzo|zst)")) {
             throw new ImportException(
                     "%s is a Proxmox backup (VMA).".formatted(wholeFile.name()),
@@ -201,7 +204,7 @@ final class VmExport {
             }
             var chunk = nextChunk.get();
             if (!chunks.isEmpty()
-                    && new String(chunk.head(4), StandardCharsets.ISO_8859_1).equals("KDMV")) {
+                    && new String(chunk.head(4), ISO_8859_1).equals("KDMV")) {
                 throw new ImportException(
                         "%s is a disk of its own, not a chunk.".formatted(chunk.name()),
                         "Delete the VM's snapshots, and export it again.");
@@ -224,7 +227,7 @@ final class VmExport {
 
     private static String unescape(String url) {
         try {
-            return URLDecoder.decode(url.replace("+", "%2B"), StandardCharsets.UTF_8);
+            return URLDecoder.decode(url.replace("+", "%2B"), UTF_8);
         } catch (IllegalArgumentException _) {
             return url;
         }
@@ -259,7 +262,7 @@ final class VmExport {
         find(descriptionName).ifPresent(usedFiles::add);
         var checksums = new ArrayList<FileChecksum>();
         for (var manifest : manifests()) {
-            var text = new String(readLimited(manifest), StandardCharsets.UTF_8);
+            var text = new String(readLimited(manifest), UTF_8);
             for (var line : FileChecksum.parseManifest(text).entrySet()) {
                 try {
                     find(line.getKey())

@@ -1,5 +1,7 @@
 package dev.belay.importer.disk;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -102,7 +104,7 @@ final class XvaDiskExtractor {
         } else if (!name.equals(lastChunkName + matcher.group(3))) {
             throw TarArchives.damagedArchiveError(archive, name + " does not follow its chunk");
         } else if (!lastChunkChecksum(matcher.group(3))
-                .equalsIgnoreCase(new String(content, StandardCharsets.US_ASCII).strip())) {
+                .equalsIgnoreCase(new String(content, US_ASCII).strip())) {
             throw TarArchives.damagedArchiveError(
                     archive, lastChunkName + " does not match its checksum");
         }

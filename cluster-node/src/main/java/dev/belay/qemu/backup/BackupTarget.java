@@ -1,5 +1,7 @@
 package dev.belay.qemu.backup;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupMountCheck;
 import dev.belay.qemu.host.Mounts;
@@ -72,7 +74,7 @@ final class BackupTarget {
                         realPath,
                         new String(
                                         Files.readAllBytes(Path.of("/proc/self/mountinfo")),
-                                        StandardCharsets.UTF_8)
+                                        UTF_8)
                                 .lines()
                                 .toList());
         if (job.history().filter(history -> history.options().acceptMount()).isEmpty()) {

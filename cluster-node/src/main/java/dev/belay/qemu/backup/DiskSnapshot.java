@@ -1,5 +1,7 @@
 package dev.belay.qemu.backup;
 
+import static java.util.stream.Collectors.toSet;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.os.Await;
@@ -190,14 +192,14 @@ final class DiskSnapshot {
     private static Set<String> nodeNamesOf(JsonNode nodes) {
         return nodes.valueStream()
                 .map(node -> node.path("node-name").asText())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     private Set<String> queryExportIds() {
         return run("query-block-exports", QmpClient.arguments())
                 .valueStream()
                 .map(export -> export.path("id").asText())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     private JsonNode run(String command, ObjectNode arguments) {

@@ -1,5 +1,7 @@
 package dev.belay.qemu.backup;
 
+import static java.util.stream.Collectors.toMap;
+
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,7 +51,7 @@ public final class OfflineSource implements BackupSource {
     public Map<String, RawDisk> open(Consumer<String> onUnavailable) {
         return files.entrySet().stream()
                 .collect(
-                        Collectors.toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
+                        toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
     }
 
     @Override

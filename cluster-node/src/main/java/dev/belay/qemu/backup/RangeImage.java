@@ -1,5 +1,7 @@
 package dev.belay.qemu.backup;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.qemu.host.StoredJson;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -75,7 +77,7 @@ final class RangeImage {
     }
 
     private static byte[] header(long size, int l2TableCount, Path base) {
-        var name = base.toString().getBytes(StandardCharsets.UTF_8);
+        var name = base.toString().getBytes(UTF_8);
         var header = ByteBuffer.allocate(BACKING_NAME_OFFSET + name.length);
         header.putInt(MAGIC).putInt(3); // The format's version.
         header.putLong(BACKING_NAME_OFFSET).putInt(name.length);

@@ -1,5 +1,7 @@
 package dev.belay.qemu.backup;
 
+import static java.util.stream.Collectors.toMap;
+
 import dev.belay.model.spec.DiskKind;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
@@ -71,7 +73,7 @@ public final class SnapshotSource implements BackupSource {
         var spec = replica.spec();
         return spec.mirroredDiskIndexes().stream()
                 .collect(
-                        Collectors.toMap(
+                        toMap(
                                 index -> spec.disks().get(index).name(),
                                 index ->
                                         RawDisk.nbd(

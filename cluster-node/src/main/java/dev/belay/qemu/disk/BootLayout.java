@@ -1,5 +1,7 @@
 package dev.belay.qemu.disk;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.model.spec.Firmware;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.QemuImgCommand;
@@ -60,7 +62,7 @@ public enum BootLayout {
         if (disk.getShort(SECTOR_BYTES - 2) != (short) 0xAA55) {
             return EITHER_OR_UNKNOWN;
         }
-        if (new String(disk.array(), SECTOR_BYTES, 8, StandardCharsets.ISO_8859_1)
+        if (new String(disk.array(), SECTOR_BYTES, 8, ISO_8859_1)
                 .equals("EFI PART")) {
             return ofGpt(disk, hasBootCode);
         }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.disk;
 
+import static java.util.stream.Collectors.toMap;
+
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
@@ -226,7 +228,7 @@ public final class DiskCopyFiles {
         var files =
                 mirroredDisks(spec).stream()
                         .collect(
-                                Collectors.toMap(DiskSpec::name, disk -> paths.copyFile(vm, disk)));
+                                toMap(DiskSpec::name, disk -> paths.copyFile(vm, disk)));
         var marker = markers.readMarker(vm);
         if (!formerVmDisks.belongsToVm(vm, history)
                 || Files.exists(paths.rollbackFile(vm))

@@ -1,5 +1,7 @@
 package dev.belay.qemu.disk;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -236,7 +238,7 @@ final class DiskCopyMarkers {
                     disk,
                     attributes.stream()
                             .map(name -> String.valueOf(values.get(name)))
-                            .collect(Collectors.joining(" ")));
+                            .collect(joining(" ")));
         }
         return fingerprints;
     }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.disk;
 
+import static java.util.stream.Collectors.toMap;
+
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
@@ -153,7 +155,7 @@ public final class DiskFiles {
         var qemuImg = new QemuImg(settings);
         return openedAfterMigrationIndexes(spec).stream()
                 .collect(
-                        Collectors.toMap(
+                        toMap(
                                 index -> index, index -> qemuImg.size(spec.disks().get(index))));
     }
 

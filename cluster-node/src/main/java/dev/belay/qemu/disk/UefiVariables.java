@@ -1,5 +1,7 @@
 package dev.belay.qemu.disk;
 
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+
 import dev.belay.os.DurableFile;
 import dev.belay.replica.HypervisorException;
 import java.io.ByteArrayOutputStream;
@@ -134,7 +136,7 @@ final class UefiVariables {
                     && matchesAt(
                             variable,
                             VARIABLE_HEADER_BYTES,
-                            (vendor.getKey() + "\0").getBytes(StandardCharsets.UTF_16LE))) {
+                            (vendor.getKey() + "\0").getBytes(UTF_16LE))) {
                 for (var certificate : certificates(vendor.getKey())) {
                     if (IntStream.range(0, variable.length)
                             .noneMatch(offset -> matchesAt(variable, offset, certificate))) {

@@ -1,5 +1,7 @@
 package dev.belay.qemu.guest;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -167,7 +169,7 @@ public final class GuestAgent implements AutoCloseable {
 
     private void send(String command, ObjectNode arguments) throws IOException {
         var request = JSON.createObjectNode().put("execute", command).set("arguments", arguments);
-        var bytes = ByteBuffer.wrap((request + "\n").getBytes(StandardCharsets.UTF_8));
+        var bytes = ByteBuffer.wrap((request + "\n").getBytes(UTF_8));
         while (bytes.hasRemaining()) {
             channel.write(bytes);
         }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.guest;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -134,7 +136,7 @@ public final class GuestCrashDetector {
             while (tail.hasRemaining() && file.read(tail, from + tail.position()) > 0) {
                 // Read until the buffer is full or the file ends.
             }
-            var text = new String(tail.array(), 0, tail.position(), StandardCharsets.UTF_8);
+            var text = new String(tail.array(), 0, tail.position(), UTF_8);
             return ESCAPES.matcher(text.replace('\r', '\n'))
                     .replaceAll("")
                     .lines()

@@ -1,5 +1,7 @@
 package dev.belay.qemu.host;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -19,7 +21,7 @@ public final class Autogroup {
      */
     public static void setNice(Path file, int nice) throws IOException {
         try (var out = new FileOutputStream(file.toFile())) {
-            out.write(Integer.toString(nice).getBytes(StandardCharsets.US_ASCII));
+            out.write(Integer.toString(nice).getBytes(US_ASCII));
         }
     }
 }

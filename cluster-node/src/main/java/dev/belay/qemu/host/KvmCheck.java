@@ -1,5 +1,7 @@
 package dev.belay.qemu.host;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
@@ -117,7 +119,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
                             .reduce(Duration.ZERO, Duration::plus);
             if (stream.available() > 0) {
                 output.append(
-                        new String(stream.readNBytes(stream.available()), StandardCharsets.UTF_8));
+                        new String(stream.readNBytes(stream.available()), UTF_8));
                 cpuTimeAtLastOutput = cpuTime;
             }
             var kvmError = KVM_ERROR.matcher(output);

@@ -1,5 +1,7 @@
 package dev.belay.qemu.host;
 
+import static java.util.stream.Collectors.toMap;
+
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.BeanDescription;
 import com.fasterxml.jackson.databind.DeserializationConfig;
@@ -28,7 +30,7 @@ final class MissingFieldDefaults extends BeanDeserializerModifier {
 
     MissingFieldDefaults(ObjectMapper mapper, List<? extends Record> samples) {
         this.defaults =
-                samples.stream().collect(Collectors.toMap(Object::getClass, mapper::valueToTree));
+                samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
     }
 
     @Override

@@ -1,5 +1,8 @@
 package dev.belay.qemu.host;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -33,7 +36,7 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
     private static List<String> readLines(Path file) {
         try {
             // Files.readAllLines would reject the whole file if a single path were not valid UTF-8.
-            return new String(Files.readAllBytes(file), StandardCharsets.UTF_8).lines().toList();
+            return new String(Files.readAllBytes(file), UTF_8).lines().toList();
         } catch (IOException _) {
             return List.of();
         }
@@ -49,7 +52,7 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
     private static Set<Path> parseMountPoints(List<String> lines) {
         return lines.stream()
                 .flatMap(line -> parseMountPoint(line).stream())
-                .collect(Collectors.toUnmodifiableSet());
+                .collect(toUnmodifiableSet());
     }
 
     private static Optional<Path> parseMountPoint(String line) {

@@ -1,5 +1,7 @@
 package dev.belay.qemu.image;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.os.Tool;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -63,7 +65,7 @@ public sealed interface ImageContent {
                 return new Unsupported(signature.description, signature.remedy(file));
             }
         }
-        var text = new String(head, StandardCharsets.ISO_8859_1).stripLeading();
+        var text = new String(head, ISO_8859_1).stripLeading();
         return text.toLowerCase(Locale.ROOT).matches("(?s)<(!doctype )?html.*")
                 ? new Unsupported(
                         "a web page, not an image",
@@ -72,7 +74,7 @@ public sealed interface ImageContent {
     }
 
     private static boolean hasMagic(byte[] head, int offset, String magic) {
-        var bytes = magic.getBytes(StandardCharsets.ISO_8859_1);
+        var bytes = magic.getBytes(ISO_8859_1);
         return head.length >= offset + bytes.length
                 && Arrays.equals(head, offset, offset + bytes.length, bytes, 0, bytes.length);
     }

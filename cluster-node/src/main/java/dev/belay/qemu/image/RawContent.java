@@ -1,5 +1,7 @@
 package dev.belay.qemu.image;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -110,7 +112,7 @@ final class RawContent {
     }
 
     private static boolean startsWith(ByteBuffer sector, String magic) {
-        var bytes = magic.getBytes(StandardCharsets.US_ASCII);
+        var bytes = magic.getBytes(US_ASCII);
         return sector.limit() == SECTOR_BYTES
                 && sector.slice(0, bytes.length).equals(ByteBuffer.wrap(bytes));
     }

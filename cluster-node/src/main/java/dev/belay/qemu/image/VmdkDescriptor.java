@@ -1,5 +1,8 @@
 package dev.belay.qemu.image;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.input.FieldReader;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
@@ -42,7 +45,7 @@ public final class VmdkDescriptor {
      *     with an embedded descriptor
      */
     public VmdkDescriptor(byte[] head) {
-        var text = new String(head, StandardCharsets.ISO_8859_1);
+        var text = new String(head, ISO_8859_1);
         isEmbedded = text.startsWith("KDMV");
         int start = isEmbedded ? Math.min(SECTOR_BYTES, text.length()) : 0;
         int end = text.indexOf('\0', start);
@@ -74,11 +77,11 @@ public final class VmdkDescriptor {
     }
 
     private static String decode(String undecodedText, Charset charset) {
-        return new String(undecodedText.getBytes(StandardCharsets.ISO_8859_1), charset);
+        return new String(undecodedText.getBytes(ISO_8859_1), charset);
     }
 
     private static boolean isUtf8(String undecodedText) {
-        return decode(undecodedText, StandardCharsets.UTF_8).indexOf('\ufffd') < 0;
+        return decode(undecodedText, UTF_8).indexOf('\ufffd') < 0;
     }
 
     /**
@@ -109,8 +112,8 @@ public final class VmdkDescriptor {
         var hint = setting("parentfilenamehint");
         var charset =
                 isUtf8(hint)
-                        ? StandardCharsets.UTF_8
-                        : Charset.forName(encoding(), StandardCharsets.UTF_8);
+                        ? UTF_8
+                        : Charset.forName(encoding(), UTF_8);
         return Optional.of(decode(hint, charset)).filter(name -> !name.isEmpty());
     }
 

@@ -1,5 +1,7 @@
 package dev.belay.qemu.libvirt;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.DiskBus;
@@ -38,7 +40,7 @@ public final class DomainDefinition {
     private final XmlElement domain;
 
     public DomainDefinition(String xml) {
-        if (xml.getBytes(StandardCharsets.UTF_8).length > MAX_BYTES) {
+        if (xml.getBytes(UTF_8).length > MAX_BYTES) {
             throw new HypervisorException(
                     "The VM's definition exceeds %d KiB. Shorten its description or metadata."
                             .formatted(MAX_BYTES / 1024),

@@ -1,5 +1,7 @@
 package dev.belay.qemu.libvirt;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.os.DurableFile;
 import dev.belay.os.Tool;
 import java.io.IOException;
@@ -50,7 +52,7 @@ public record LibvirtHook(Virsh virsh) {
         if (!isInstalled()) {
             DurableFile.write(
                     file(),
-                    script().getBytes(StandardCharsets.UTF_8),
+                    script().getBytes(UTF_8),
                     PosixFilePermissions.asFileAttribute(
                             PosixFilePermissions.fromString("rwxr-xr-x")));
             reloadLibvirt();
@@ -84,7 +86,7 @@ public record LibvirtHook(Virsh virsh) {
 
     private static String script() {
         try (var in = LibvirtHook.class.getResourceAsStream("hook.sh")) {
-            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+            return new String(in.readAllBytes(), UTF_8);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.libvirt;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
@@ -137,7 +139,7 @@ public final class LockedDomain implements AutoCloseable {
     public Path saveDefinition(String label, String xml) throws IOException {
         var file = savedFile(label);
         if (!xml.isEmpty()) {
-            DurableFile.writeSecret(file, xml.getBytes(StandardCharsets.UTF_8));
+            DurableFile.writeSecret(file, xml.getBytes(UTF_8));
         }
         return file;
     }

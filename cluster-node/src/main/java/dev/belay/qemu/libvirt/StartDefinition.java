@@ -1,5 +1,7 @@
 package dev.belay.qemu.libvirt;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
@@ -108,7 +110,7 @@ public final class StartDefinition {
                                     ? disk.get("alias", "name")
                                     : Stream.of("controller", "bus", "target", "unit")
                                             .map(attribute -> disk.get("address", attribute))
-                                            .collect(Collectors.joining("-", "scsi", ""))));
+                                            .collect(joining("-", "scsi", ""))));
         }
         disk.getOrAddChild("alias").set("name", alias);
         DomainDefinition.setSource(disk, "file", directory.disk(index));

@@ -1,5 +1,7 @@
 package dev.belay.qemu.libvirt;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.belay.model.spec.VmSpec;
 import java.io.Closeable;
 import java.io.IOException;
@@ -54,7 +56,7 @@ final class TrialDisks implements Closeable {
     private void serve() {
         var handshake =
                 ByteBuffer.allocate(HANDSHAKE_BYTES)
-                        .put("NBDMAGICIHAVEOPT".getBytes(StandardCharsets.US_ASCII))
+                        .put("NBDMAGICIHAVEOPT".getBytes(US_ASCII))
                         .putShort((short) 0)
                         .putLong(SIZE_BYTES)
                         .putShort((short) 1); // NBD_FLAG_HAS_FLAGS

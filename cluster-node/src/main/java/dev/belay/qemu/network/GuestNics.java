@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.model.spec.NicSpec;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -40,7 +42,7 @@ public final class GuestNics {
             }
         }
         return ServerFirewall.findProblem(
-                        nics.stream().map(NicSpec::bridge).collect(Collectors.toSet()))
+                        nics.stream().map(NicSpec::bridge).collect(toSet()))
                 .or(() ->
                         IntStream.range(0, nics.size())
                                 .filter(i -> nics.get(i).vlan().isPresent())

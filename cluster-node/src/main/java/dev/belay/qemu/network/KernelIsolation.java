@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
 import dev.belay.server.NetworkIsolation;
@@ -139,7 +141,7 @@ public final class KernelIsolation implements NetworkIsolation {
                         .map(InetAddress::getHostAddress)
                         .distinct()
                         .map(address -> "%s timeout %ds".formatted(address, duration.toSeconds()))
-                        .collect(Collectors.joining(", "));
+                        .collect(joining(", "));
         return elements.isEmpty() ? "" : "elements = { %s };".formatted(elements);
     }
 

@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
@@ -239,7 +241,7 @@ public final class LinkEditor implements AutoCloseable {
     }
 
     private static void put(ByteBuffer message, int type, String value) {
-        put(message, type, (value + "\0").getBytes(StandardCharsets.UTF_8));
+        put(message, type, (value + "\0").getBytes(UTF_8));
     }
 
     @Override

@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -198,7 +200,7 @@ public final class LinkTable {
         var value = attributes.get(type);
         return value == null || value.limit() == 0
                 ? ""
-                : StandardCharsets.UTF_8
+                : UTF_8
                         .decode(value.duplicate().position(0))
                         .toString()
                         .replace("\0", "");

@@ -1,10 +1,14 @@
 package dev.belay.qemu.network;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -67,7 +71,7 @@ final class OpenTapSet {
 
     /** Removes the taps from the set. Absent taps are not an error. */
     Optional<String> remove(Iterable<String> taps) {
-        var timeoutsMillis = new java.util.HashMap<String, Long>();
+        var timeoutsMillis = new HashMap<String, Long>();
         taps.forEach(tap -> timeoutsMillis.put(tap, 1000L));
         return update(timeoutsMillis, false);
     }
@@ -159,7 +163,7 @@ final class OpenTapSet {
             var elementStart = beginAttribute(batch, LIST_ELEMENT | NLA_F_NESTED);
             var keyStart = beginAttribute(batch, ELEMENT_KEY | NLA_F_NESTED);
             var valueStart = beginAttribute(batch, DATA_VALUE);
-            batch.put(java.util.Arrays.copyOf(ascii(tap), KEY_BYTES));
+            batch.put(Arrays.copyOf(ascii(tap), KEY_BYTES));
             endAttribute(batch, valueStart);
             endAttribute(batch, keyStart);
             if (type == NEW_ELEMENT) {
@@ -212,6 +216,6 @@ final class OpenTapSet {
     }
 
     private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
+        return text.getBytes(US_ASCII);
     }
 }

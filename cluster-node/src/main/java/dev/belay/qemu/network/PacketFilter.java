@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.os.BootClock;
 import dev.belay.os.Threads;
 import dev.belay.os.Tool;
@@ -427,7 +429,7 @@ public final class PacketFilter {
                                 "ether type != ip ether type != arp ether type != %s counter drop"
                                         .formatted(ETHERTYPE_RARP)))
                 .map(rule -> "add rule netdev %s %s %s\n".formatted(table, tap, rule))
-                .collect(Collectors.joining());
+                .collect(joining());
     }
 
     /**

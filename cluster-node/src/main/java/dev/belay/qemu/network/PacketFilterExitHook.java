@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -29,7 +31,7 @@ final class PacketFilterExitHook {
                 """
                         .formatted(table, String.join(", ", names));
         var nft = Tool.of(List.of("nft", "-f", "-")).discardingOutput().spawn();
-        nft.getOutputStream().write(commands.getBytes(StandardCharsets.US_ASCII));
+        nft.getOutputStream().write(commands.getBytes(US_ASCII));
         nft.getOutputStream().flush();
         return new PacketFilterExitHook(nft);
     }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.os.Await;
 import dev.belay.os.Threads;
 import dev.belay.os.Tool;
@@ -78,7 +80,7 @@ public final class Taps {
                                                 forConfinedQemu
                                                         ? " group " + ConfinementSettings.GROUP_ID
                                                         : ""))
-                        .collect(Collectors.joining()),
+                        .collect(joining()),
                 "Could not create the tap device for a NIC");
     }
 
@@ -204,7 +206,7 @@ public final class Taps {
             runIp(
                     taps.stream()
                             .map("link set dev %s up\n"::formatted)
-                            .collect(Collectors.joining()),
+                            .collect(joining()),
                     "Could not bring up a tap device");
         }
     }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.qmp;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -220,7 +222,7 @@ public final class QmpClient implements AutoCloseable {
         writeLock.lock();
         try {
             recorder.recordLine(true, json);
-            var bytes = ByteBuffer.wrap((json + "\n").getBytes(StandardCharsets.UTF_8));
+            var bytes = ByteBuffer.wrap((json + "\n").getBytes(UTF_8));
             while (bytes.hasRemaining()) {
                 channel.write(bytes);
             }

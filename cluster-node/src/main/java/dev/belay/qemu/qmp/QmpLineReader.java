@@ -1,5 +1,7 @@
 package dev.belay.qemu.qmp;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -40,8 +42,8 @@ public final class QmpLineReader {
                 var c = buffer.get();
                 if (c != '\n') {
                     line.write(c);
-                } else if (!line.toString(StandardCharsets.UTF_8).isBlank()) {
-                    return line.toString(StandardCharsets.UTF_8);
+                } else if (!line.toString(UTF_8).isBlank()) {
+                    return line.toString(UTF_8);
                 } else {
                     line.reset();
                 }

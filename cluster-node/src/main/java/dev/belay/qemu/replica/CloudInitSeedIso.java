@@ -1,5 +1,7 @@
 package dev.belay.qemu.replica;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.model.spec.CloudNetwork;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.qmp.QmpClient;
@@ -99,7 +101,7 @@ public final class CloudInitSeedIso {
     }
 
     private static byte[] bytes(String text) {
-        return text.getBytes(StandardCharsets.UTF_8);
+        return text.getBytes(UTF_8);
     }
 
     private static byte[] buildImage(SortedMap<String, byte[]> files) {

@@ -1,5 +1,7 @@
 package dev.belay.qemu.replica;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -46,7 +48,7 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
             var addresses = addressesByNic(spec.nics(), agent.networkInterfaces());
             return new GuestAddresses(
                     new ByteArrayInputStream(
-                            addresses.toString().getBytes(StandardCharsets.UTF_8)));
+                            addresses.toString().getBytes(UTF_8)));
         } catch (IOException e) {
             throw new HypervisorException(
                     "The guest agent of '%s' did not report any addresses; check that qemu-guest-agent is running in the guest"

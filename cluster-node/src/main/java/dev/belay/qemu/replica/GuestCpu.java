@@ -1,5 +1,7 @@
 package dev.belay.qemu.replica;
 
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.CpuIdentity;
@@ -95,7 +97,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     }
 
     static String optionsToEnable(List<String> flags) {
-        return flags.stream().map(flag -> "," + flag + "=on").collect(Collectors.joining());
+        return flags.stream().map(flag -> "," + flag + "=on").collect(joining());
     }
 
     private static Tool.Result probe(QemuSettings settings, String cpu) {

@@ -1,5 +1,7 @@
 package dev.belay.qemu.replica;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
@@ -329,7 +331,7 @@ public final class QemuCommand {
      * Returns the block node for an ISO in the given drive. Each path gets a distinct node name.
      */
     public static ObjectNode isoNode(int index, String path) {
-        var pathHash = UUID.nameUUIDFromBytes(path.getBytes(StandardCharsets.UTF_8)).toString();
+        var pathHash = UUID.nameUUIDFromBytes(path.getBytes(UTF_8)).toString();
         // QEMU limits node names to 31 characters.
         return readOnlyNode("cd" + index + "." + pathHash.substring(0, 23), path);
     }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.replica;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
@@ -221,7 +223,7 @@ public final class ReplicaCleaner {
      */
     public static List<String> readArguments(Path procDir) {
         try {
-            var line = Files.readString(procDir.resolve("cmdline"), StandardCharsets.ISO_8859_1);
+            var line = Files.readString(procDir.resolve("cmdline"), ISO_8859_1);
             return new ArrayList<>(List.of(line.split("\0")));
         } catch (IOException e) {
             return List.of();

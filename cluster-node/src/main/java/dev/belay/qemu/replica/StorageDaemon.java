@@ -1,5 +1,7 @@
 package dev.belay.qemu.replica;
 
+import static java.util.stream.Collectors.toSet;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.RunRight;
@@ -150,7 +152,7 @@ public final class StorageDaemon {
         return Await.result(send(query, QmpClient.arguments()))
                 .valueStream()
                 .map(entry -> entry.path(key).asText())
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     /** Returns false if another process still has the disk locked. */

@@ -1,5 +1,7 @@
 package dev.belay.qemu.runtime;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -53,7 +55,7 @@ public record AccessGrants(Path file) {
                 var tempFile = file.resolveSibling(file.getFileName() + ".tmp");
                 Files.writeString(
                         tempFile,
-                        Stream.concat(keptEntries, newEntries).collect(Collectors.joining("\0")));
+                        Stream.concat(keptEntries, newEntries).collect(joining("\0")));
                 Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
             } catch (NoSuchFileException _) {
                 // The process is not confined, or has exited.

@@ -1,5 +1,7 @@
 package dev.belay.qemu.runtime;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.replica.ConsoleLog;
@@ -91,7 +93,7 @@ public final class ConsoleLogs {
     }
 
     private static ConsoleLog toConsoleLog(Epoch epoch, byte[] tail) {
-        return new ConsoleLog(epoch, new String(tail, StandardCharsets.UTF_8));
+        return new ConsoleLog(epoch, new String(tail, UTF_8));
     }
 
     private static Path savedLogsDir(Path runDir) {

@@ -1,5 +1,7 @@
 package dev.belay.qemu.runtime;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -61,7 +63,7 @@ public record ProcessId(long pid, long startTicks) {
         try {
             var line =
                     Files.readString(
-                            Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
+                            Path.of("/proc/" + pid + "/stat"), ISO_8859_1);
             return Optional.of(line.substring(line.lastIndexOf(')') + 2).split(" "));
         } catch (IOException e) {
             return Optional.empty();

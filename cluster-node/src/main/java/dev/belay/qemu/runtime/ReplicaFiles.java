@@ -1,5 +1,8 @@
 package dev.belay.qemu.runtime;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.os.Directories;
@@ -79,7 +82,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     public boolean socketPathsFit() {
-        return watchdogSocket(Role.STORAGE).toString().getBytes(StandardCharsets.UTF_8).length
+        return watchdogSocket(Role.STORAGE).toString().getBytes(UTF_8).length
                 <= MAX_SOCKET_PATH_BYTES;
     }
 
@@ -218,7 +221,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     /** Returns the last lines of the process's log, for an error message. */
     public String logTail(Role role) {
         try {
-            var lines = Files.readAllLines(log(role), StandardCharsets.ISO_8859_1);
+            var lines = Files.readAllLines(log(role), ISO_8859_1);
             var lastLines = lines.subList(Math.max(0, lines.size() - 3), lines.size());
             return lastLines.isEmpty() ? "no output" : String.join("; ", lastLines);
         } catch (IOException e) {

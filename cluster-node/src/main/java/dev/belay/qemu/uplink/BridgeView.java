@@ -1,5 +1,8 @@
 package dev.belay.qemu.uplink;
 
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.server.Uplink;
 import dev.belay.qemu.network.Link;
@@ -62,7 +65,7 @@ public record BridgeView(
                 .filter(Link::isBridge)
                 .map(Link::name)
                 .filter(name -> !name.startsWith(names.prefix()))
-                .collect(Collectors.toSet());
+                .collect(toSet());
     }
 
     List<Link> taps(String bridge) {
@@ -135,7 +138,7 @@ public record BridgeView(
         var candidates =
                 uplinkCandidates(bridge).stream()
                         .map(Link::name)
-                        .collect(Collectors.joining(" or "));
+                        .collect(joining(" or "));
         return "cannot determine which port of %s is the uplink%s; set it in belay.uplinks"
                 .formatted(bridge.name(), candidates.isEmpty() ? "" : ": " + candidates);
     }

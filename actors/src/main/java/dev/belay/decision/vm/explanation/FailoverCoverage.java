@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.explanation;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
@@ -163,7 +165,7 @@ final class FailoverCoverage {
         return refusals.stream()
                 .map(refusal ->
                         refusal.server() + ": " + stripTrailingPeriod(refusal.explanation()))
-                .collect(Collectors.joining("; "));
+                .collect(joining("; "));
     }
 
     static String stripTrailingPeriod(String text) {

@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.explanation;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
@@ -275,7 +277,7 @@ public final class VmExplanation {
                                                             .stream()
                                                             .map(reason ->
                                                                     member.server() + " " + reason))
-                                            .collect(Collectors.joining(", ")));
+                                            .collect(joining(", ")));
             case Lockstep s ->
                     "Running in lockstep on servers %s and %s. If either fails, the other continues without a reboot.%s%s"
                             .formatted(

@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Decision.unsupported;
+import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
@@ -114,7 +115,7 @@ final class VmCreation {
                         candidates.getFirst().lastEpoch(),
                         candidates.stream()
                                 .map(VmCreation::describe)
-                                .collect(Collectors.joining("; ")));
+                                .collect(joining("; ")));
     }
 
     private static String describe(OrphanedDisks orphaned) {
@@ -124,7 +125,7 @@ final class VmCreation {
                         String.join(", ", names(orphaned.disks())),
                         orphaned.upToDateServers().stream()
                                 .map(ServerName::value)
-                                .collect(Collectors.joining(" and ")));
+                                .collect(joining(" and ")));
     }
 
     private static List<String> names(List<DiskSpec> disks) {

@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.placement;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.RunRights;
@@ -53,7 +55,7 @@ public final class DiskJobConflicts {
         return vm.jobs().stream()
                 .map(DiskJob::title)
                 .distinct()
-                .collect(Collectors.joining(" and "));
+                .collect(joining(" and "));
     }
 
     /** Returns why a new job must be refused, or empty if it may begin. */

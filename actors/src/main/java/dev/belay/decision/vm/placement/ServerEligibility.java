@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.placement;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.cluster.ClusterView;
@@ -116,7 +118,7 @@ public final class ServerEligibility {
         var serverNames =
                 vm.upToDateServers().stream()
                         .map(ServerName::value)
-                        .collect(Collectors.joining(" and "));
+                        .collect(joining(" and "));
         return Optional.of(
                 new PlacementRefusal(
                         server.name(),

@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.state;
 
+import static java.util.stream.Collectors.joining;
+
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.model.DesiredState;
@@ -243,6 +245,6 @@ public final class DiskChange {
         return servers.stream()
                 .map(ServerName::value)
                 .sorted()
-                .collect(Collectors.joining(" and "));
+                .collect(joining(" and "));
     }
 }
