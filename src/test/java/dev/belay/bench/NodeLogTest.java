@@ -13,7 +13,7 @@ class NodeLogTest {
             """
             09:00:00.001 supervisor: started the node
             2026-05-04T09:00:01.100 INFO  dev.belay.qemu.replication.Takeover web e7 on bravo#3 is now serving clients
-            2026-05-04T09:00:02.200 INFO  dev.belay.qemu.PairWinners web e7 on bravo#3 is now running standalone: []
+            2026-05-04T09:00:02.200 INFO  dev.belay.qemu.SoloTransition web e7 on bravo#3 is now running standalone: []
             2026-05-04T09:00:03.300 INFO  dev.belay.qemu.replication.Takeover other e2 on bravo#3 is now serving clients
             2026-05-04T09:00:04.400 INFO  dev.belay.qemu.replication.Takeover web e9 on bravo#3 is now serving clients
             """;

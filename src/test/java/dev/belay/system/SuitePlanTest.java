@@ -39,7 +39,7 @@ class SuitePlanTest {
     /** Matches source code that starts a test cluster, QEMU or a browser. */
     private static final Pattern HEAVY_FIXTURE =
             Pattern.compile(
-                    "\\b(LabExtension|Lab\\.up|LabCluster\\.up|FakeNodeLabFixture|new (QemuLab|BareMachines|Browser))\\b");
+                    "\\b(LabExtension|Lab\\.up|LabCluster\\.start|FakeNodeLabFixture|new (QemuLab|BareMachines|Browser))\\b");
 
     private static final Map<Path, String> SOURCES = new TreeMap<>();
     private static final List<TaggedElement> TAGGED_TESTS = new ArrayList<>();

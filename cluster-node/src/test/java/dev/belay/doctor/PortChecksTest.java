@@ -114,13 +114,13 @@ class PortChecksTest {
     @CsvSource({
         "OPEN,    OPEN,    OPEN,    OPEN,    GOOD, ports are reachable",
         "OPEN,    OPEN,    OPEN,    REFUSED, GOOD, ports are reachable",
-        "OPEN,    OPEN,    OPEN,    SILENT,  BAD,  'dropping traffic to 10.0.0.12, port 7358'",
+        "OPEN,    OPEN,    OPEN,    NO_RESPONSE, BAD,  'dropping traffic to 10.0.0.12, port 7358'",
         "OPEN,    OPEN,    REFUSED, REFUSED, BAD,  refusing connections on port 7356",
         "REFUSED, REFUSED, REFUSED, REFUSED, POOR, not running",
         "REFUSED, REFUSED, REFUSED, OPEN,    POOR, not running",
-        "SILENT,  SILENT,  SILENT,  SILENT,  BAD,  No response",
-        "NOWHERE, NOWHERE, NOWHERE, NOWHERE, BAD,  Cannot resolve",
-        "HERE,    HERE,    HERE,    HERE,    BAD,  loopback"
+        "NO_RESPONSE, NO_RESPONSE, NO_RESPONSE, NO_RESPONSE, BAD,  No response",
+        "UNRESOLVED, UNRESOLVED, UNRESOLVED, UNRESOLVED, BAD,  Cannot resolve",
+        "LOOPBACK, LOOPBACK, LOOPBACK, LOOPBACK, BAD,  loopback"
     })
     void ratesPeerByPortStatuses(
             PortStatus clusterPort,
