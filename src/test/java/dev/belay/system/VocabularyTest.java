@@ -18,10 +18,28 @@ import org.junit.jupiter.api.Test;
  */
 class VocabularyTest {
     private static final Set<String> RETIRED_TERMS =
-            Set.of("anew", "arbiter", "decider", "detour", "folder", "folders", "leash", "leg", "legs", "lifeline", "partner", "patience", "roster", "said", "sick", "wish", "wished");
+            Set.of(
+                    "anew",
+                    "arbiter",
+                    "decider",
+                    "detour",
+                    "folder",
+                    "folders",
+                    "leash",
+                    "leg",
+                    "legs",
+                    "lifeline",
+                    "partner",
+                    "patience",
+                    "roster",
+                    "said",
+                    "sick",
+                    "wish",
+                    "wished");
 
     private static final Pattern QUOTED_TEXT =
-            Pattern.compile("(?s)\"{3}.*?\"{3}|'\\\\?\"'|\"(?:[^\"\\\\\\n]++|\\\\.)*+\"|\\{@code.*?}|<pre>.*?</pre>");
+            Pattern.compile(
+                    "(?s)\"{3}.*?\"{3}|'\\\\?\"'|\"(?:[^\"\\\\\\n]++|\\\\.)*+\"|\\{@code.*?}|<pre>.*?</pre>");
 
     private static final Pattern WORD = Pattern.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])");
 

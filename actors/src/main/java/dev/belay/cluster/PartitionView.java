@@ -5,7 +5,6 @@ import static java.util.stream.Collectors.toUnmodifiableSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.apache.pekko.cluster.Reachability;
 import org.apache.pekko.cluster.UniqueAddress;
 import scala.jdk.javaapi.CollectionConverters;
@@ -42,10 +41,7 @@ public final class PartitionView {
                 .forEach((subject, observers) ->
                         observersByUnreachable.put(
                                 subject, CollectionConverters.asJava(observers)));
-        localSide =
-                members.stream()
-                        .filter(this::isOnLocalSide)
-                        .collect(toUnmodifiableSet());
+        localSide = members.stream().filter(this::isOnLocalSide).collect(toUnmodifiableSet());
         isMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
     }
 

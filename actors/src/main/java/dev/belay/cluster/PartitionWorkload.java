@@ -7,7 +7,6 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.setup.Setup;

@@ -19,7 +19,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -131,9 +130,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         }
         lastCandidates = currentCandidates;
         var names =
-                currentCandidates.stream()
-                        .map(candidate -> candidate.vm().name())
-                        .collect(toSet());
+                currentCandidates.stream().map(candidate -> candidate.vm().name()).collect(toSet());
         results.keySet().retainAll(names);
         pendingChecks.values().removeIf(CompletableFuture::isDone);
         long now = System.nanoTime();

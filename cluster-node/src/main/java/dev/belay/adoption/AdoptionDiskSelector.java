@@ -8,7 +8,6 @@ import dev.belay.qemu.libvirt.LockedDomain;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). If the domain
@@ -87,8 +86,6 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
     }
 
     private static String describe(List<RetainedDisks> candidates) {
-        return candidates.stream()
-                .map(RetainedDisks::description)
-                .collect(joining(" or "));
+        return candidates.stream().map(RetainedDisks::description).collect(joining(" or "));
     }
 }

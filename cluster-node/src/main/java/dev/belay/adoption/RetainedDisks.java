@@ -12,7 +12,6 @@ import dev.belay.qemu.libvirt.DomainDefinition;
 import dev.belay.replica.HypervisorException;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * The disk copies that remain from an earlier adoption of a libvirt domain, that is, from a period
@@ -81,9 +80,7 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
     String description() {
         return "the disks %s that '%s' left on %s (--with-old-disks=%s)"
                 .formatted(
-                        orphanedDisks.disks().stream()
-                                .map(DiskSpec::name)
-                                .collect(joining(", ")),
+                        orphanedDisks.disks().stream().map(DiskSpec::name).collect(joining(", ")),
                         vm,
                         orphanedDisks.upToDateServers().stream()
                                 .map(ServerName::value)

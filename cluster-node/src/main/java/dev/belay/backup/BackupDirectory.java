@@ -11,7 +11,6 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -113,10 +112,7 @@ public record BackupDirectory(Path path) {
                     && Files.readAttributes(image, BasicFileAttributes.class).isRegularFile()) {
                 try (var in = Files.newInputStream(image)) {
                     BACKING_FILE
-                            .matcher(
-                                    new String(
-                                            in.readNBytes(QCOW_HEADER_BYTES),
-                                            ISO_8859_1))
+                            .matcher(new String(in.readNBytes(QCOW_HEADER_BYTES), ISO_8859_1))
                             .results()
                             .forEach(match -> names.add(match.group(1)));
                 }

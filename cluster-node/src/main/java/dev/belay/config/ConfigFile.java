@@ -11,7 +11,6 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.http.Endpoint;
 import dev.belay.input.TextDecoder;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -9,7 +9,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -138,9 +137,7 @@ final class KnownKeys {
         var normalizedKey =
                 unknownKey.replaceAll("['\"]", "").replace('_', '-').toLowerCase(Locale.ROOT);
         var knownKeys =
-                Stream.concat(
-                                SCALAR_TYPES.keySet().stream(), STRUCTURED_KEYS.stream())
-                        .toList();
+                Stream.concat(SCALAR_TYPES.keySet().stream(), STRUCTURED_KEYS.stream()).toList();
         var suggestions =
                 Spelling.closestMatch(normalizedKey, knownKeys)
                         .map(List::of)

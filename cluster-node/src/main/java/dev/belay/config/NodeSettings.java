@@ -310,9 +310,7 @@ public final class NodeSettings {
      * renewal.
      */
     public Config pekkoConfig() {
-        var roles =
-                new ArrayList<String>(
-                        List.of(self().role().name().toLowerCase(Locale.ROOT)));
+        var roles = new ArrayList<String>(List.of(self().role().name().toLowerCase(Locale.ROOT)));
         if (self().voter()) {
             roles.add("voter");
         }

@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 
 /**
  * Checks the bridges that connect VMs to their clients.
@@ -97,8 +96,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
             }
         }
         if (!bridgesWithoutNic.isEmpty()) {
-            var bridgeNames =
-                    bridgesWithoutNic.stream().map(Link::name).collect(joining(", "));
+            var bridgeNames = bridgesWithoutNic.stream().map(Link::name).collect(joining(", "));
             findings.add(
                     findings.isEmpty()
                             ? Finding.bad(

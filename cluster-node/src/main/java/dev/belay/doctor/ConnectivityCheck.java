@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.stream.Collectors;
 
 /** Checks that the ports of the other nodes are reachable from this machine. */
 record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {

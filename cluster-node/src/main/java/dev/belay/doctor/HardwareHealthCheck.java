@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.Collectors;
 
 /** Checks drives, memory, temperature and resource pressure, using the same sensors as the node. */
 final class HardwareHealthCheck implements Check {

@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * Checks that the node's address belongs to this machine, and that its ports are free or in use by
@@ -215,9 +214,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
             return findings.stream().distinct().toList();
         }
         var portList =
-                required.stream()
-                        .map(port -> Integer.toString(port.port()))
-                        .collect(joining(", "));
+                required.stream().map(port -> Integer.toString(port.port())).collect(joining(", "));
         return List.of(
                 Finding.good(
                         SUBJECT,

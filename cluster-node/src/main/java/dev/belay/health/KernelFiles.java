@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -21,8 +20,7 @@ final class KernelFiles {
 
     static Optional<String> readText(Path file) {
         try (var in = Files.newInputStream(file)) {
-            return Optional.of(
-                    new String(in.readNBytes(MAX_BYTES), UTF_8).strip());
+            return Optional.of(new String(in.readNBytes(MAX_BYTES), UTF_8).strip());
         } catch (IOException e) {
             return Optional.empty();
         }

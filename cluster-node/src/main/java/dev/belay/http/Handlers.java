@@ -66,8 +66,7 @@ public final class Handlers {
 
     /** Starts file I/O on a platform thread, because a hung mount would block a carrier thread. */
     public static CompletableFuture<Void> offload(String threadName, Runnable work) {
-        return CompletableFuture.runAsync(
-                work, Threads.daemon(threadName)::start);
+        return CompletableFuture.runAsync(work, Threads.daemon(threadName)::start);
     }
 
     /**

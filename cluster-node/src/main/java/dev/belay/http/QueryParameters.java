@@ -1,6 +1,5 @@
 package dev.belay.http;
 
-import dev.belay.http.Problem.Code;
 import dev.belay.input.EnumChoice;
 import dev.belay.input.PlainText;
 import java.util.List;

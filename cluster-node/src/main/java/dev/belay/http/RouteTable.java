@@ -117,7 +117,8 @@ public final class RouteTable extends AllDirectives {
                 request -> {
                     Supplier<HttpResponse> work = () -> handler.apply(request);
                     var response =
-                            UNLIMITED_OPERATIONS.contains(operationId) ? Handlers.start(work)
+                            UNLIMITED_OPERATIONS.contains(operationId)
+                                    ? Handlers.start(work)
                                     : group.submit(work);
                     return completeWithFuture(
                             response.exceptionally(

@@ -3,7 +3,6 @@ package dev.belay.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.belay.decision.access.TokenSession;
-import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Map;
 import java.util.Optional;
@@ -66,8 +65,7 @@ public final class SharedTokenAuth {
     }
 
     private static boolean constantTimeEquals(String expected, String actual) {
-        return MessageDigest.isEqual(
-                expected.getBytes(UTF_8), actual.getBytes(UTF_8));
+        return MessageDigest.isEqual(expected.getBytes(UTF_8), actual.getBytes(UTF_8));
     }
 
     /**

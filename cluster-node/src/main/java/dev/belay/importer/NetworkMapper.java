@@ -13,7 +13,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 
 /** Decides which bridge and VLAN replace each network of an imported VM. */
 final class NetworkMapper {

@@ -14,7 +14,6 @@ import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * The enum constants that a user may choose from. Parsing ignores case and treats hyphens as
@@ -47,9 +46,7 @@ public record EnumChoice<E extends Enum<E>>(List<E> options) {
     }
 
     public String describeOptions() {
-        return options.stream()
-                .map(EnumChoice::displayName)
-                .collect(joining(", ", "one of ", ""));
+        return options.stream().map(EnumChoice::displayName).collect(joining(", ", "one of ", ""));
     }
 
     private static String displayName(Enum<?> value) {

@@ -8,7 +8,6 @@ import java.net.InetAddress;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Parses, validates and generates the MAC and IP addresses of NICs. */

@@ -67,8 +67,7 @@ final class VmShardExtractor
                 ? new EntityInfo(
                         List.of(),
                         model.activeVms().values().stream()
-                                .filter(vm ->
-                                        shardId(vm.name().value()).equals(shardId))
+                                .filter(vm -> shardId(vm.name().value()).equals(shardId))
                                 .noneMatch(this::isInBriefTransition))
                 : singleVmInfo(model.vm(new VmName(shardId)));
     }

@@ -205,8 +205,7 @@ final class QemuPairOperations implements PairOperations {
         }
         var access = new ReplicaAccess(context.settings(), replica);
         access.allowPeer(address);
-        try (var ticket =
-                SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
+        try (var ticket = SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
             return syncManager.run(sync, replica, address, ticket, progressListener);
         } finally {
             if (pairs.find(replica.runRight()).isEmpty()) {

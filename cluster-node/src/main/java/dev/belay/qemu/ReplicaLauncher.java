@@ -194,9 +194,7 @@ final class ReplicaLauncher {
             Replica replica, Attempt attempt, QemuInstallation installation) {
         var copyTracker =
                 new StartupCopyTracker(
-                        context.bulkQueue(),
-                        replica.spec(),
-                        attempt::throwIfDiskCopyCanceled);
+                        context.bulkQueue(), replica.spec(), attempt::throwIfDiskCopyCanceled);
         attempt.copyTracker = Optional.of(copyTracker);
         return new ReplicaStartSequence(
                 installation,

@@ -9,7 +9,6 @@ import dev.belay.model.spec.CloudNetwork;
 import dev.belay.model.spec.VmSpec;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -6,14 +6,12 @@ import static java.util.stream.Collectors.joining;
 import dev.belay.input.FieldReader;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * Reads public SSH keys in OpenSSH or RFC 4716 format. Error messages never quote the input,
@@ -119,10 +117,7 @@ final class SshKeys {
             var keyFields = new ArrayList<String>();
             while (data.hasRemaining()) {
                 int length = data.getInt();
-                keyFields.add(
-                        ISO_8859_1
-                                .decode(data.slice(data.position(), length))
-                                .toString());
+                keyFields.add(ISO_8859_1.decode(data.slice(data.position(), length)).toString());
                 data.position(data.position() + length);
             }
             return base64.length() % 4 == 0 ? keyFields : List.of();

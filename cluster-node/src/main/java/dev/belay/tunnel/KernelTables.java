@@ -6,7 +6,6 @@ import dev.belay.os.KernelSocket;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /**

@@ -343,16 +343,12 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-    private static void await(
-            String description, Duration timeout, BooleanSupplier condition) {
+    private static void await(String description, Duration timeout, BooleanSupplier condition) {
         await(description, timeout, POLL_MILLIS, condition);
     }
 
     static void await(
-            String description,
-            Duration timeout,
-            long pollMillis,
-            BooleanSupplier condition) {
+            String description, Duration timeout, long pollMillis, BooleanSupplier condition) {
         var deadline = TimeMark.after(timeout);
         while (!condition.getAsBoolean()) {
             if (deadline.hasPassed()) {

@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -94,10 +93,7 @@ public final class EchoClient implements AutoCloseable {
             socket.setSoTimeout(REPLY_TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
             var connectedAt = Instant.now();
-            var in =
-                    new BufferedReader(
-                            new InputStreamReader(
-                                    socket.getInputStream(), US_ASCII));
+            var in = new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
             for (long sequence = 1; !closed; sequence++) {
                 var line = "line " + sequence;
                 socket.getOutputStream().write((line + "\n").getBytes(US_ASCII));

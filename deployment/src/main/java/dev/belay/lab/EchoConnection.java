@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 
 /**
  * A connection to the test guest's echo service. The guest prefixes each line with a per-connection
@@ -25,10 +24,7 @@ final class EchoConnection implements GuestConnection {
             socket.connect(address, CONNECT_TIMEOUT_MILLIS);
             socket.setSoTimeout((int) SteadyClient.REPLY_TIMEOUT.toMillis());
             socket.setTcpNoDelay(true);
-            in =
-                    new BufferedReader(
-                            new InputStreamReader(
-                                    socket.getInputStream(), US_ASCII));
+            in = new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
         } catch (IOException e) {
             socket.close();
             throw e;

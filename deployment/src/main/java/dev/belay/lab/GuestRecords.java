@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /**
@@ -34,10 +33,7 @@ record GuestRecords(String address) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(address, PORT), TIMEOUT_MILLIS);
             socket.setSoTimeout(TIMEOUT_MILLIS);
-            var in =
-                    new BufferedReader(
-                            new InputStreamReader(
-                                    socket.getInputStream(), US_ASCII));
+            var in = new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
             var reply = "";
             for (int i = 1; i <= times; i++) {
                 socket.getOutputStream().write((line + "\n").getBytes(US_ASCII));

@@ -3,7 +3,6 @@ package dev.belay.lab;
 import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Formats a lab's status as JSON or as a table. */

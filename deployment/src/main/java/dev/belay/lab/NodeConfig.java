@@ -3,7 +3,6 @@ package dev.belay.lab;
 import static java.util.stream.Collectors.joining;
 
 import java.nio.file.Path;
-import java.util.stream.Collectors;
 
 /** Generates the {@code belay.conf} of a node in a {@link Lab}. */
 record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {

@@ -7,7 +7,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,8 +64,7 @@ final class Shell {
                                 + " s");
             }
             var result = running.finish();
-            return new Result(
-                    result.status(), out.toString(UTF_8), result.output());
+            return new Result(result.status(), out.toString(UTF_8), result.output());
         } catch (IOException e) {
             throw new LabException("cannot run `" + args[0] + "`: " + e.getMessage(), e);
         } catch (InterruptedException e) {

@@ -6,10 +6,8 @@ import static java.util.stream.Collectors.joining;
 import dev.belay.decision.status.Concern;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 

@@ -10,7 +10,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -48,9 +47,7 @@ public final class SpecPermissions {
             return Optional.empty();
         }
         var permittedBridges =
-                permittedVms.stream()
-                        .flatMap(vm -> bridges(vm).stream())
-                        .collect(toSet());
+                permittedVms.stream().flatMap(vm -> bridges(vm).stream()).collect(toSet());
         return denyIfAny(
                         difference(
                                 files(requestedSpec),

@@ -5,8 +5,6 @@ import static dev.belay.decision.Decision.conflict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.WireName;
 import java.time.Duration;
@@ -62,8 +60,7 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
                     conflict("The backup %s is being removed".formatted(directory));
             case LockBackup(var id, _, _)
                     when !contains(id) && unexpiredLocks(at).count() >= MAX_LOCKS ->
-                    conflict(
-                            "%d backups are already being restored".formatted(MAX_LOCKS));
+                    conflict("%d backups are already being restored".formatted(MAX_LOCKS));
             case LockBackup(var id, var directory, var forRemoval) ->
                     new Accepted<>(
                             List.of(new BackupLocked(at, id, directory, forRemoval)), List.of());

@@ -5,16 +5,12 @@ import static dev.belay.decision.Decision.conflict;
 import static dev.belay.decision.Decision.unsupported;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.backup.BackupPlanEvent.BackupTried;
 import dev.belay.decision.backup.BackupPlanEvent.BackupsPlanned;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
 import java.time.Instant;
-import java.util.List;
 
 /**
  * The pure state machine for backup schedules and their results. A scheduled backup is recorded

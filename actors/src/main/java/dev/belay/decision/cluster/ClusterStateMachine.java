@@ -5,8 +5,6 @@ import static dev.belay.decision.Decision.unsupported;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.cluster.ClusterEvent.ClusterArmed;
 import dev.belay.decision.cluster.ClusterEvent.ClusterDisarmed;
 import dev.belay.decision.cluster.ClusterEvent.LeaseTermsSet;

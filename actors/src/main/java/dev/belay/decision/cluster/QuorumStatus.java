@@ -5,7 +5,6 @@ import static java.util.stream.Collectors.joining;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**

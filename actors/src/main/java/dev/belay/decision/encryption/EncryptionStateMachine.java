@@ -6,8 +6,6 @@ import static dev.belay.decision.Decision.conflict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.encryption.EncryptionEvent.EncryptionConfigured;
 import dev.belay.decision.encryption.EncryptionEvent.KeyRenewalRequested;
 import dev.belay.decision.encryption.EncryptionEvent.NodeKeyForgotten;

@@ -4,7 +4,6 @@ import static dev.belay.decision.Decision.accepted;
 import static dev.belay.decision.Decision.conflict;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -12,7 +11,6 @@ import dev.belay.decision.image.ImageEvent.ImageAdded;
 import dev.belay.decision.image.ImageEvent.ImageRemoved;
 import dev.belay.model.ClusterImage;
 import java.time.Instant;
-import java.util.List;
 import java.util.stream.Stream;
 
 /**

@@ -4,7 +4,6 @@ import static dev.belay.decision.Decision.accepted;
 import static dev.belay.decision.Decision.conflict;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;

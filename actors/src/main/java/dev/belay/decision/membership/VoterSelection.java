@@ -6,7 +6,6 @@ import dev.belay.decision.membership.MemberList.Member;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Collectors;
 
 /**
  * Selects the Raft voters. A cluster of one or two nodes has a single voter, because two voters
@@ -32,8 +31,7 @@ final class VoterSelection {
                 Comparator.comparing(
                                 (Member node) -> voterCount == 1 || !isFirstWitness(node, nodes))
                         .thenComparing(node -> !node.hasVote()));
-        var voterNames =
-                ranked.stream().limit(voterCount).map(Member::name).collect(toSet());
+        var voterNames = ranked.stream().limit(voterCount).map(Member::name).collect(toSet());
         var updated = new ArrayList<Member>();
         long raftIdsIssued = previouslyIssued;
         for (var node : nodes) {

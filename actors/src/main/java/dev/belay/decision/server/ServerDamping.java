@@ -5,8 +5,6 @@ import static dev.belay.decision.Decision.conflict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.server.ServerEvent.FailureCounted;

@@ -136,8 +136,7 @@ public final class RebalancePlanner {
                         .filter(vm ->
                                 RunRights.current(vm)
                                         .filter(runRight ->
-                                                hasBetterServer(
-                                                        vm.spec(), runRight.server(), view))
+                                                hasBetterServer(vm.spec(), runRight.server(), view))
                                         .isPresent())
                         .map(vm -> vm.name())
                         .toList();

@@ -24,7 +24,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -103,10 +102,7 @@ record RootCause(
                                         && (vm instanceof VmState.BackingOff
                                                 || (vm instanceof Waiting && isStuck(vm))))
                         .limit(MAX_EXPLAINED_VMS)
-                        .map(vm ->
-                                " VM %s: %s"
-                                        .formatted(
-                                                vm.name(), VmExplanation.of(vm, view)))
+                        .map(vm -> " VM %s: %s".formatted(vm.name(), VmExplanation.of(vm, view)))
                         .collect(joining());
         return new Concern(
                 kind.name().toLowerCase(Locale.ROOT) + "/" + subject,

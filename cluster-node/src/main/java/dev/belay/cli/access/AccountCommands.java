@@ -15,7 +15,6 @@ import dev.belay.cli.common.TextTable;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -102,9 +101,7 @@ public final class AccountCommands {
                 })
         int passwd() {
             return connection.run(session -> {
-                var stdin =
-                        new BufferedReader(
-                                new InputStreamReader(System.in, UTF_8));
+                var stdin = new BufferedReader(new InputStreamReader(System.in, UTF_8));
                 var body =
                         ApiClient.MAPPER
                                 .createObjectNode()

@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Collectors;
 
 /** Verifies VM backups by reading them on this machine, and reports progress on stderr. */
 public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> resultCache) {

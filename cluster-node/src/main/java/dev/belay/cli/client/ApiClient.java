@@ -23,7 +23,6 @@ import java.net.http.HttpResponse.BodyHandler;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpTimeoutException;
 import java.net.http.WebSocket;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -251,8 +250,7 @@ public final class ApiClient implements AutoCloseable {
     /** The body of a request. */
     public record Content(String type, byte[] bytes) {
         public static Content json(JsonNode body) {
-            return new Content(
-                    "application/json", body.toString().getBytes(UTF_8));
+            return new Content("application/json", body.toString().getBytes(UTF_8));
         }
     }
 

@@ -3,7 +3,6 @@ package dev.belay.cli.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 
 /** Builds API paths, relative to {@code /api/v1}, from user-supplied names. */
 public final class ApiPaths {

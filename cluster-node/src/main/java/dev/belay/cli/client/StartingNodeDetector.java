@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -50,9 +49,7 @@ final class StartingNodeDetector {
     private static boolean isNode(Path procDirectory) {
         try {
             var commandLine = Files.readAllBytes(procDirectory.resolve("cmdline"));
-            return NODE_COMMAND_LINE
-                            .matcher(new String(commandLine, ISO_8859_1))
-                            .find()
+            return NODE_COMMAND_LINE.matcher(new String(commandLine, ISO_8859_1)).find()
                     && networkNamespace(procDirectory)
                             .equals(networkNamespace(PROC.resolve("self")));
         } catch (IOException e) {

@@ -11,7 +11,6 @@ import dev.belay.os.RunningTool;
 import dev.belay.os.Tool;
 import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,8 +41,7 @@ final class SystemdNodeService implements NodeService {
         var jarDir = versionDir.toRealPath() + "/lib/";
         var cmdline = process.resolve("cmdline");
         if (!Files.isRegularFile(cmdline)
-                || !new String(Files.readAllBytes(cmdline), ISO_8859_1)
-                        .contains("\0" + jarDir)) {
+                || !new String(Files.readAllBytes(cmdline), ISO_8859_1).contains("\0" + jarDir)) {
             return false;
         }
         try (var descriptors = Files.list(process.resolve("fd"))) {

@@ -14,7 +14,6 @@ import dev.belay.http.Handlers;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

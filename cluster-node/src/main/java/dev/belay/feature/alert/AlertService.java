@@ -30,7 +30,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -195,9 +194,7 @@ final class AlertService {
     }
 
     Set<String> undeliveredIds() {
-        return outboxes.stream()
-                .flatMap(outbox -> outbox.pendingIds().stream())
-                .collect(toSet());
+        return outboxes.stream().flatMap(outbox -> outbox.pendingIds().stream()).collect(toSet());
     }
 
     /** Returns a problem for each kind of channel whose last attempt failed. */

@@ -7,7 +7,6 @@ import dev.belay.http.Json;
 import dev.belay.input.PlainText;
 import dev.belay.model.VmName;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -71,10 +70,7 @@ final class AlertText {
 
     private static String formatNames(List<VmName> vms) {
         var listedNames =
-                vms.stream()
-                        .limit(MAX_VM_NAMES)
-                        .map(VmName::value)
-                        .collect(joining(", "));
+                vms.stream().limit(MAX_VM_NAMES).map(VmName::value).collect(joining(", "));
         return vms.size() <= MAX_VM_NAMES
                 ? listedNames
                 : "%s and %d more".formatted(listedNames, vms.size() - MAX_VM_NAMES);

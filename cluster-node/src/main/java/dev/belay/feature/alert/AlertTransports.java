@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.belay.decision.alert.Alert;
 import dev.belay.os.Tool;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -119,11 +118,7 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
         }
         var output = execution.output(OUTPUT_DRAIN_TIMEOUT).getBytes(UTF_8);
         var truncatedOutput =
-                new String(
-                        output,
-                        0,
-                        Math.min(output.length, MAX_OUTPUT_BYTES),
-                        UTF_8);
+                new String(output, 0, Math.min(output.length, MAX_OUTPUT_BYTES), UTF_8);
         return "exited with status %d. %s"
                 .formatted(process.exitValue(), truncatedOutput.strip())
                 .strip();

@@ -12,11 +12,9 @@ import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -85,16 +83,13 @@ record Webhook(String url, String format) {
         var text =
                 openAlerts.isEmpty()
                         ? "OK"
-                        : openAlerts.stream()
-                                .map(AlertText::title)
-                                .collect(joining("; "));
+                        : openAlerts.stream().map(AlertText::title).collect(joining("; "));
         return Payload.get(
                 "%s?status=%s&msg=%s"
                         .formatted(
                                 url.replaceFirst("[?#].*", ""),
                                 openAlerts.isEmpty() ? "up" : "down",
-                                URLEncoder.encode(
-                                        truncate(text, MAX_TITLE_BYTES), UTF_8)));
+                                URLEncoder.encode(truncate(text, MAX_TITLE_BYTES), UTF_8)));
     }
 
     /**

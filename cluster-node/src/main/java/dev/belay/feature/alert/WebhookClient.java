@@ -13,7 +13,6 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.channels.UnresolvedAddressException;
-import java.nio.charset.StandardCharsets;
 import java.security.cert.CertPathBuilderException;
 import java.util.Base64;
 import java.util.Map;
@@ -85,9 +84,7 @@ final class WebhookClient {
                             + (userInfo.group(2).contains(":") ? "" : ":");
             request.header(
                     "Authorization",
-                    "Basic "
-                            + Base64.getEncoder()
-                                    .encodeToString(credentials.getBytes(UTF_8)));
+                    "Basic " + Base64.getEncoder().encodeToString(credentials.getBytes(UTF_8)));
         }
         request.uri(URI.create(userInfo.replaceFirst("$1")));
         payload.headers().forEach(request::header);
@@ -115,9 +112,7 @@ final class WebhookClient {
                 var detail =
                         location.isPresent()
                                 ? "use the redirect target instead: " + location.get()
-                                : new String(
-                                        body.readNBytes(MAX_RESPONSE_BYTES),
-                                        UTF_8);
+                                : new String(body.readNBytes(MAX_RESPONSE_BYTES), UTF_8);
                 return "HTTP status "
                         + response.statusCode()
                         + (detail.isBlank() ? "" : ": " + detail);

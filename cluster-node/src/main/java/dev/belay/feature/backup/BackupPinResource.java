@@ -2,7 +2,6 @@ package dev.belay.feature.backup;
 
 import dev.belay.feature.vm.BackupPins;
 import dev.belay.http.Caller;
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;

@@ -12,7 +12,6 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -92,8 +91,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
         BackupParameters.unsupportedReason(vm.spec())
                 .ifPresent(reason -> {
                     throw ProblemException.conflict(
-                            reason + " Nothing was changed.",
-                            "Backups require mirrored disks.");
+                            reason + " Nothing was changed.", "Backups require mirrored disks.");
                 });
     }
 

@@ -76,8 +76,7 @@ final class BackupScheduler {
 
     private Optional<Present> findVmWithCompleteDisks(VmName name) {
         return reader.vms().stream()
-                .filter(vm ->
-                        vm.name().equals(name) && !CompleteDiskCopies.of(vm).isEmpty())
+                .filter(vm -> vm.name().equals(name) && !CompleteDiskCopies.of(vm).isEmpty())
                 .findFirst();
     }
 

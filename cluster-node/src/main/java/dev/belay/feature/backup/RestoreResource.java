@@ -142,8 +142,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private VmName requireUnusedName(String text, HttpRequest request) {
         var name = VmResource.parseName(text);
         BackupResource.requireAccessToAllVms(Caller.of(request));
-        if (api.reader().vms().stream()
-                .anyMatch(existing -> existing.name().equals(name))) {
+        if (api.reader().vms().stream().anyMatch(existing -> existing.name().equals(name))) {
             throw new ProblemException(
                     Problem.Code.NAME_TAKEN,
                     "A VM named '%s' already exists. Nothing was changed.".formatted(name),

@@ -1,6 +1,5 @@
 package dev.belay.feature.image;
 
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import java.io.IOException;

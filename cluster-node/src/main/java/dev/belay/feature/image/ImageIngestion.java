@@ -4,7 +4,6 @@ import dev.belay.backup.Checksum;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.Reply;
 import dev.belay.http.Handlers;
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;

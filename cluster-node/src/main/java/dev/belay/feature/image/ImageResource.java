@@ -37,7 +37,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
@@ -302,9 +301,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                         .formatted(
                                 name,
                                 dependentVms.size() == 1 ? "VM" : "VMs",
-                                dependentVms.stream()
-                                        .map(VmName::value)
-                                        .collect(joining(", "))),
+                                dependentVms.stream().map(VmName::value).collect(joining(", "))),
                 "Eject the image (belay vm eject), or delete the VMs that use it. A mirrored disk no longer needs its image once it holds data: replace image with sizeMiB in the specification (belay vm change -f).");
     }
 

@@ -18,7 +18,6 @@ import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.stream.Collectors;
 import org.apache.pekko.stream.javadsl.StreamConverters;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,9 +59,7 @@ final class ImageSync {
     }
 
     private Set<String> filesUsedByVms() {
-        return node.reader().vms().stream()
-                .flatMap(vm -> vm.spec().files())
-                .collect(toSet());
+        return node.reader().vms().stream().flatMap(vm -> vm.spec().files()).collect(toSet());
     }
 
     /**

@@ -43,9 +43,7 @@ public final class ImportFeature {
                     () ->
                             node.reader().vms().stream()
                                     .map(vm ->
-                                            vm.vm()
-                                                    .diskHistory()
-                                                    .withoutUnneededImages(vm.spec()))
+                                            vm.vm().diskHistory().withoutUnneededImages(vm.spec()))
                                     .flatMap(VmSpec::files)
                                     .toList(),
                     System.nanoTime());

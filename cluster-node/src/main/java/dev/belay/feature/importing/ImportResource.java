@@ -32,7 +32,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -91,10 +90,11 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         }
         var creator = new VmCreator(api, caller);
         var validatedPlan =
-                plan.thenCompose(loadedPlan -> Handlers.start(() -> {
-                    validate(loadedPlan, creator, stagingArea.server());
-                    return loadedPlan;
-                }));
+                plan.thenCompose(loadedPlan ->
+                        Handlers.start(() -> {
+                            validate(loadedPlan, creator, stagingArea.server());
+                            return loadedPlan;
+                        }));
         var title =
                 "Import "
                         + FieldReader.toDisplayText(
@@ -125,9 +125,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         var blockingErrors = plan.blockingErrors();
         if (!blockingErrors.isEmpty()) {
             throw invalidSource(
-                    blockingErrors.stream()
-                            .map(Throwable::getMessage)
-                            .collect(joining(" ")),
+                    blockingErrors.stream().map(Throwable::getMessage).collect(joining(" ")),
                     blockingErrors.getFirst().remedy());
         }
         if (plan.vms().stream().anyMatch(vm -> vm.sourceDisks().isEmpty())) {

@@ -240,7 +240,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     private static void validateKey(EncryptionState encryption, EncryptionInput.Admit key) {
         if (EncryptionStateMachine.decide(encryption, Instant.now(), key)
                 instanceof Rejected<EncryptionEvent, Void>(_, var reason)) {
-            throw ProblemException.conflict(ReplyAwaiter.asSentence(reason), "Nothing was changed.");
+            throw ProblemException.conflict(
+                    ReplyAwaiter.asSentence(reason), "Nothing was changed.");
         }
     }
 

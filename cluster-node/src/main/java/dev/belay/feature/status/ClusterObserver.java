@@ -40,9 +40,7 @@ public final class ClusterObserver {
         var nodes = reader.nodes();
         return new ObservedCluster(
                 view,
-                reader.vms().stream()
-                        .filter(vm -> caller.canAccess(vm.name()))
-                        .toList(),
+                reader.vms().stream().filter(vm -> caller.canAccess(vm.name())).toList(),
                 nodes.stream()
                         .sorted(Comparator.comparing(node -> node.name().value()))
                         .map(node ->

@@ -139,9 +139,7 @@ final class OverviewResource implements Resource {
                 visibleCluster.vms().stream()
                         .map(vm ->
                                 VmSummary.of(
-                                        vm,
-                                        conditions.getOrDefault(
-                                                vm.name(), VmCondition.OFF)))
+                                        vm, conditions.getOrDefault(vm.name(), VmCondition.OFF)))
                         .toList(),
                 OverviewView.recentFailovers(visibleCluster.vms()));
     }

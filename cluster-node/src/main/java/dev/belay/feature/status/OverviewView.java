@@ -4,10 +4,10 @@ import dev.belay.decision.Failover;
 import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
-import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -116,8 +116,7 @@ public record OverviewView(
         return vms.stream()
                 .flatMap(state ->
                         Stream.concat(state.vm().reports().stream(), state.vm().failover().stream())
-                                .map(failover ->
-                                        FailoverSummary.of(state.name(), failover)))
+                                .map(failover -> FailoverSummary.of(state.name(), failover)))
                 .sorted(Comparator.comparing(FailoverSummary::startedAt).reversed())
                 .limit(MAX_RECENT_FAILOVERS)
                 .toList();

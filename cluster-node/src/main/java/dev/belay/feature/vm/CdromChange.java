@@ -2,7 +2,6 @@ package dev.belay.feature.vm;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.input.FieldReader;
@@ -10,7 +9,6 @@ import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecReader;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**

@@ -4,7 +4,6 @@ import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Handlers;
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.model.ServerName;
@@ -121,7 +120,6 @@ record DiskPreflight(VmCreationHandler creationHandler) {
 
     private static ProblemException conflict(String cause, String remedy) {
         return ProblemException.conflict(
-                ReplyAwaiter.asSentence(cause) + VmResource.NOTHING_CHANGED,
-                remedy);
+                ReplyAwaiter.asSentence(cause) + VmResource.NOTHING_CHANGED, remedy);
     }
 }

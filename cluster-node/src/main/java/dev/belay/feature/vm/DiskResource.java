@@ -191,7 +191,6 @@ public record DiskResource(ApiContext api) implements Resource {
 
     private static ProblemException refusal(String reason) {
         return ProblemException.conflict(
-                ReplyAwaiter.asSentence(reason) + " Nothing was removed.",
-                LIST_DISKS_HINT);
+                ReplyAwaiter.asSentence(reason) + " Nothing was removed.", LIST_DISKS_HINT);
     }
 }

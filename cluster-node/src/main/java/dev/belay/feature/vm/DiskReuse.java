@@ -5,7 +5,6 @@ import static java.util.stream.Collectors.joining;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.model.Epoch;
@@ -18,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * The options that let a new VM reuse the mirrored disks of a deleted VM.
@@ -140,8 +138,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                         && !present.spec().mirroredDiskIndexes().isEmpty()
                 ? present.vm().diskHistory().orphanedDisks().stream()
                         .filter(orphans -> !orphans.detached())
-                        .filter(orphans ->
-                                mayStillExist(present.name(), orphans, files))
+                        .filter(orphans -> mayStillExist(present.name(), orphans, files))
                         .findFirst()
                         .filter(_ -> present.vm().diskHistory().inheritedEpochs().isEmpty())
                         .map(orphans -> unusedDisksWarning(present.spec(), orphans))
@@ -152,9 +149,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
         return "A previous VM named '%1$s' left orphaned disks: %2$s (up to date on %3$s). They are kept, but this VM does not use them. To reuse them, run belay vm show %1$s --json > <file>, belay vm delete %1$s --force, then belay vm create -f <file> --with-old-disks=%4$s. To list or remove them: belay vm disks."
                 .formatted(
                         spec.name(),
-                        orphans.disks().stream()
-                                .map(DiskSpec::name)
-                                .collect(joining(", ")),
+                        orphans.disks().stream().map(DiskSpec::name).collect(joining(", ")),
                         orphans.upToDateServers().stream()
                                 .map(ServerName::value)
                                 .collect(joining(" and ")),

@@ -2,7 +2,6 @@ package dev.belay.feature.vm;
 
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.vm.state.Vm;
-import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;

@@ -8,7 +8,6 @@ import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.model.spec.VmSpec;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /**
  * Builds the error for creating a VM whose name is taken. The error states whether the existing VM

@@ -6,7 +6,6 @@ import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.Vm;
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -16,7 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * Checks and warnings that concern a VM's old disks after a revert to a snapshot or backup has
@@ -113,8 +111,6 @@ final class ReplacedDisks {
     }
 
     private static String describeServers(OrphanedDisks disks) {
-        return disks.upToDateServers().stream()
-                .map(ServerName::value)
-                .collect(joining(" and "));
+        return disks.upToDateServers().stream().map(ServerName::value).collect(joining(" and "));
     }
 }

@@ -35,7 +35,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -182,8 +181,7 @@ record VmCreationHandler(
         if (existingVms.size() + requested.size() <= maxVms) {
             return;
         }
-        var names =
-                existingVms.stream().map(vm -> vm.name()).collect(toSet());
+        var names = existingVms.stream().map(vm -> vm.name()).collect(toSet());
         if (names.size() + requested.stream().filter(vm -> !names.contains(vm.name())).count()
                 > maxVms) {
             throw new ProblemException(
@@ -306,14 +304,10 @@ record VmCreationHandler(
     }
 
     void refuseCircularStartOrder(VmSpec spec, List<VmSpec> batch) {
-        var otherSpecs =
-                Stream.concat(reader.vms().stream().map(vm -> vm.spec()), batch.stream());
+        var otherSpecs = Stream.concat(reader.vms().stream().map(vm -> vm.spec()), batch.stream());
         StartOrder.findCycle(spec, otherSpecs)
                 .ifPresent(cycle -> {
-                    var names =
-                            cycle.stream()
-                                    .map(caller::describeVm)
-                                    .collect(joining(" after "));
+                    var names = cycle.stream().map(caller::describeVm).collect(joining(" after "));
                     throw RequestBody.invalid(
                             Code.INVALID_SPEC,
                             List.of(

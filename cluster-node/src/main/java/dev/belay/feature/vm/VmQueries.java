@@ -33,7 +33,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.Collectors;
 
 /**
  * Queries the servers for VM information that is not part of the replicated cluster state. Every
@@ -104,8 +103,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 this.<ServerQueryHandler.LockstepStatisticsResponse>askLockstepPrimary(
                         vm,
                         replyTo ->
-                                new ServerQueryHandler.GetLockstepStatistics(
-                                        vm.name(), replyTo));
+                                new ServerQueryHandler.GetLockstepStatistics(vm.name(), replyTo));
         return reply.flatMap(ServerQueryHandler.LockstepStatisticsResponse::statistics);
     }
 
@@ -179,9 +177,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 Handlers.await(
                         servers.<ServerQueryHandler.ConsoleRead>askEach(
                                 servers.reachableServers(),
-                                replyTo ->
-                                        new ServerQueryHandler.ReadConsole(
-                                                vm.name(), replyTo),
+                                replyTo -> new ServerQueryHandler.ReadConsole(vm.name(), replyTo),
                                 CONSOLE_TIMEOUT));
         var logs = new HashMap<ServerName, ConsoleLog>();
         replies.forEach((server, reply) -> reply.log().ifPresent(log -> logs.put(server, log)));

@@ -4,7 +4,6 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Handlers;
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;

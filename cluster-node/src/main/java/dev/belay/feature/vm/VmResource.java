@@ -140,10 +140,7 @@ public final class VmResource {
 
     private HttpResponse list(HttpRequest request) {
         QueryParameters.of(request);
-        var vms =
-                reader.vms().stream()
-                        .filter(vm -> caller.canAccess(vm.name()))
-                        .toList();
+        var vms = reader.vms().stream().filter(vm -> caller.canAccess(vm.name())).toList();
         var pendingTransfers = Handlers.start(() -> queries.transfers(vms));
         var progress = queries.progressEstimates(vms);
         var transfers = Handlers.await(pendingTransfers);
@@ -415,8 +412,7 @@ public final class VmResource {
                                             && (!kill || present instanceof VmState.Stopped);
                             case VmInput.SetProtectionLevel(var level) ->
                                     present.spec().level() == level;
-                            case VmInput.ChangeSpec(var spec, _) ->
-                                    present.spec().equals(spec);
+                            case VmInput.ChangeSpec(var spec, _) -> present.spec().equals(spec);
                             case VmInput.Migrate(var to) -> isOnOrMigratingTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
@@ -517,7 +513,8 @@ public final class VmResource {
         try {
             return new VmName(text);
         } catch (IllegalArgumentException e) {
-            throw ProblemException.invalidParameter(ExceptionMapper.summarize(e) + ".", LIST_VMS_HINT);
+            throw ProblemException.invalidParameter(
+                    ExceptionMapper.summarize(e) + ".", LIST_VMS_HINT);
         }
     }
 }

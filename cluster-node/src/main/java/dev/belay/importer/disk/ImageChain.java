@@ -14,7 +14,6 @@ import dev.belay.qemu.image.QemuImgCommand;
 import dev.belay.qemu.image.VmdkDescriptor;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

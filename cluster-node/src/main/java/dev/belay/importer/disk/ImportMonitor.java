@@ -85,9 +85,7 @@ public final class ImportMonitor {
         check();
         var threads =
                 Stream.of(tasks)
-                        .map(task ->
-                                Threads.daemon("import-copy")
-                                        .start(() -> run(task)))
+                        .map(task -> Threads.daemon("import-copy").start(() -> run(task)))
                         .toList();
         try {
             for (var thread : threads) {

@@ -1,7 +1,6 @@
 package dev.belay.importer.disk;
 
 import dev.belay.config.NodeSettings;
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.importer.ImportOptions;
 import dev.belay.job.ProgressStream;

@@ -6,7 +6,6 @@ import dev.belay.importer.ForeignVm;
 import dev.belay.importer.ImportException;
 import dev.belay.qemu.image.ImageContent;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;

@@ -9,7 +9,6 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -171,8 +170,7 @@ final class VhdxReader {
     }
 
     private String readString(long offset, short length) {
-        return new String(
-                read(offset, Short.toUnsignedInt(length)).array(), UTF_16LE);
+        return new String(read(offset, Short.toUnsignedInt(length)).array(), UTF_16LE);
     }
 
     long size() {

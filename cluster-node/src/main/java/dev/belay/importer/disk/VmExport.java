@@ -8,7 +8,6 @@ import dev.belay.importer.ImportException;
 import dev.belay.importer.VmDescriptionParser;
 import java.io.IOException;
 import java.net.URLDecoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -203,8 +202,7 @@ final class VmExport {
                 break;
             }
             var chunk = nextChunk.get();
-            if (!chunks.isEmpty()
-                    && new String(chunk.head(4), ISO_8859_1).equals("KDMV")) {
+            if (!chunks.isEmpty() && new String(chunk.head(4), ISO_8859_1).equals("KDMV")) {
                 throw new ImportException(
                         "%s is a disk of its own, not a chunk.".formatted(chunk.name()),
                         "Delete the VM's snapshots, and export it again.");

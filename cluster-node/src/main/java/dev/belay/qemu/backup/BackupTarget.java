@@ -7,7 +7,6 @@ import dev.belay.decision.backup.BackupMountCheck;
 import dev.belay.qemu.host.Mounts;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -72,9 +71,7 @@ final class BackupTarget {
         var mount =
                 Mount.of(
                         realPath,
-                        new String(
-                                        Files.readAllBytes(Path.of("/proc/self/mountinfo")),
-                                        UTF_8)
+                        new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8)
                                 .lines()
                                 .toList());
         if (job.history().filter(history -> history.options().acceptMount()).isEmpty()) {

@@ -15,7 +15,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 
 /**
  * A point-in-time view of the disks in a QEMU storage daemon, while the guest keeps writing to
@@ -190,9 +189,7 @@ final class DiskSnapshot {
     }
 
     private static Set<String> nodeNamesOf(JsonNode nodes) {
-        return nodes.valueStream()
-                .map(node -> node.path("node-name").asText())
-                .collect(toSet());
+        return nodes.valueStream().map(node -> node.path("node-name").asText()).collect(toSet());
     }
 
     private Set<String> queryExportIds() {

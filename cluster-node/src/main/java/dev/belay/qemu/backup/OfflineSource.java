@@ -10,7 +10,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 
 /**
  * Reads the disk files of a stopped VM. The files are not locked, so the VM can start at any time.
@@ -50,8 +49,7 @@ public final class OfflineSource implements BackupSource {
     @Override
     public Map<String, RawDisk> open(Consumer<String> onUnavailable) {
         return files.entrySet().stream()
-                .collect(
-                        toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
+                .collect(toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
     }
 
     @Override

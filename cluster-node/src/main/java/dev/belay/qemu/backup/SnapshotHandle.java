@@ -53,8 +53,7 @@ final class SnapshotHandle {
         this.snapshot = snapshot;
         this.onLowSpace = onLowSpace;
         this.onRemoved = onRemoved;
-        Threads.daemon("snapshot-" + replica.runRight().vm())
-                .start(this::holdUntilReleased);
+        Threads.daemon("snapshot-" + replica.runRight().vm()).start(this::holdUntilReleased);
     }
 
     /** Triggers the snapshot's removal and returns immediately. */

@@ -15,7 +15,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 
 /**
  * Reads the disks of a running VM, or of its mirror, through a snapshot in the QEMU storage daemon.
@@ -46,9 +45,7 @@ public final class SnapshotSource implements BackupSource {
         this.settings = settings;
         this.replica = replica;
         this.executor = executor;
-        snapshot =
-                new DiskSnapshot(
-                        replica::storageQmp, replica.spec().mirroredDiskIndexes());
+        snapshot = new DiskSnapshot(replica::storageQmp, replica.spec().mirroredDiskIndexes());
         handle = new SnapshotHandle(settings, replica, snapshot, abortReason::complete, onRelease);
     }
 

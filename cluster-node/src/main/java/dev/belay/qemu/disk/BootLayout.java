@@ -8,7 +8,6 @@ import dev.belay.qemu.image.QemuImgCommand;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.Optional;
@@ -62,8 +61,7 @@ public enum BootLayout {
         if (disk.getShort(SECTOR_BYTES - 2) != (short) 0xAA55) {
             return EITHER_OR_UNKNOWN;
         }
-        if (new String(disk.array(), SECTOR_BYTES, 8, ISO_8859_1)
-                .equals("EFI PART")) {
+        if (new String(disk.array(), SECTOR_BYTES, 8, ISO_8859_1).equals("EFI PART")) {
             return ofGpt(disk, hasBootCode);
         }
         var partitionTypes =

@@ -25,7 +25,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -227,8 +226,7 @@ public final class DiskCopyFiles {
         var vm = spec.name();
         var files =
                 mirroredDisks(spec).stream()
-                        .collect(
-                                toMap(DiskSpec::name, disk -> paths.copyFile(vm, disk)));
+                        .collect(toMap(DiskSpec::name, disk -> paths.copyFile(vm, disk)));
         var marker = markers.readMarker(vm);
         if (!formerVmDisks.belongsToVm(vm, history)
                 || Files.exists(paths.rollbackFile(vm))

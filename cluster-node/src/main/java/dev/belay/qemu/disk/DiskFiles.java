@@ -24,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -154,9 +153,7 @@ public final class DiskFiles {
     public Map<Integer, Long> sizesOfDisksOpenedAfterMigration(VmSpec spec) {
         var qemuImg = new QemuImg(settings);
         return openedAfterMigrationIndexes(spec).stream()
-                .collect(
-                        toMap(
-                                index -> index, index -> qemuImg.size(spec.disks().get(index))));
+                .collect(toMap(index -> index, index -> qemuImg.size(spec.disks().get(index))));
     }
 
     /**

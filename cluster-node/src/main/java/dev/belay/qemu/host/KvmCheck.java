@@ -9,7 +9,6 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -118,8 +117,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
                             .flatMap(child -> child.info().totalCpuDuration().stream())
                             .reduce(Duration.ZERO, Duration::plus);
             if (stream.available() > 0) {
-                output.append(
-                        new String(stream.readNBytes(stream.available()), UTF_8));
+                output.append(new String(stream.readNBytes(stream.available()), UTF_8));
                 cpuTimeAtLastOutput = cpuTime;
             }
             var kvmError = KVM_ERROR.matcher(output);

@@ -14,7 +14,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /**
  * Supplies defaults for fields that are missing from a JSON file written by an earlier version.
@@ -29,8 +28,7 @@ final class MissingFieldDefaults extends BeanDeserializerModifier {
     private final transient Map<Class<?>, ObjectNode> defaults;
 
     MissingFieldDefaults(ObjectMapper mapper, List<? extends Record> samples) {
-        this.defaults =
-                samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
+        this.defaults = samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
     }
 
     @Override

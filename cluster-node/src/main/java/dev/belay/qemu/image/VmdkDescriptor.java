@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.belay.input.FieldReader;
 import java.nio.charset.Charset;
-import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -110,10 +109,7 @@ public final class VmdkDescriptor {
      */
     public Optional<String> parent() {
         var hint = setting("parentfilenamehint");
-        var charset =
-                isUtf8(hint)
-                        ? UTF_8
-                        : Charset.forName(encoding(), UTF_8);
+        var charset = isUtf8(hint) ? UTF_8 : Charset.forName(encoding(), UTF_8);
         return Optional.of(decode(hint, charset)).filter(name -> !name.isEmpty());
     }
 

@@ -9,7 +9,6 @@ import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -7,7 +7,6 @@ import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**

@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,8 +40,7 @@ public final class GuestNics {
                 return problem;
             }
         }
-        return ServerFirewall.findProblem(
-                        nics.stream().map(NicSpec::bridge).collect(toSet()))
+        return ServerFirewall.findProblem(nics.stream().map(NicSpec::bridge).collect(toSet()))
                 .or(() ->
                         IntStream.range(0, nics.size())
                                 .filter(i -> nics.get(i).vlan().isPresent())

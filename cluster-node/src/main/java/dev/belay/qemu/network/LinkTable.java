@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -200,9 +199,6 @@ public final class LinkTable {
         var value = attributes.get(type);
         return value == null || value.limit() == 0
                 ? ""
-                : UTF_8
-                        .decode(value.duplicate().position(0))
-                        .toString()
-                        .replace("\0", "");
+                : UTF_8.decode(value.duplicate().position(0)).toString().replace("\0", "");
     }
 }

@@ -21,7 +21,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -204,9 +203,7 @@ public final class Taps {
     public static void bringUp(List<String> taps) {
         if (!taps.isEmpty()) {
             runIp(
-                    taps.stream()
-                            .map("link set dev %s up\n"::formatted)
-                            .collect(joining()),
+                    taps.stream().map("link set dev %s up\n"::formatted).collect(joining()),
                     "Could not bring up a tap device");
         }
     }

@@ -142,8 +142,7 @@ public final class PairMember {
                 address.host(),
                 address.nbdPort(),
                 address.isMirror()
-                        ? QemuCommand.exportName(
-                                replica.spec(), diskIndex, state.peer().epoch())
+                        ? QemuCommand.exportName(replica.spec(), diskIndex, state.peer().epoch())
                         : PairCommand.secondaryExportName(diskIndex));
     }
 

@@ -8,7 +8,6 @@ import dev.belay.qemu.qmp.QmpClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.SortedMap;
 import java.util.TreeMap;

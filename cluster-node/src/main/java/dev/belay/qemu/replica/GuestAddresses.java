@@ -11,7 +11,6 @@ import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -47,8 +46,7 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
         try (var agent = GuestAgent.connect(replica.files().agentSocket(), AGENT_TIMEOUT)) {
             var addresses = addressesByNic(spec.nics(), agent.networkInterfaces());
             return new GuestAddresses(
-                    new ByteArrayInputStream(
-                            addresses.toString().getBytes(UTF_8)));
+                    new ByteArrayInputStream(addresses.toString().getBytes(UTF_8)));
         } catch (IOException e) {
             throw new HypervisorException(
                     "The guest agent of '%s' did not report any addresses; check that qemu-guest-agent is running in the guest"

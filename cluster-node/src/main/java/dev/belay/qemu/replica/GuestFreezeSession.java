@@ -42,8 +42,7 @@ final class GuestFreezeSession implements GuestChannel {
     }
 
     static GuestFreezeSession begin(Replica replica) throws IOException {
-        return begin(
-                replica, replica.spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
+        return begin(replica, replica.spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
     }
 
     /** Blocks until the file systems are frozen. On failure they are thawed again. */

@@ -20,7 +20,6 @@ import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;

@@ -25,7 +25,6 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * Opens and exports a VM's disks in a {@code qemu-storage-daemon}, through QMP. All methods block.

@@ -9,7 +9,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,8 +53,7 @@ public record AccessGrants(Path file) {
                                         String.join(" ", purpose, grant.kind(), grant.target()));
                 var tempFile = file.resolveSibling(file.getFileName() + ".tmp");
                 Files.writeString(
-                        tempFile,
-                        Stream.concat(keptEntries, newEntries).collect(joining("\0")));
+                        tempFile, Stream.concat(keptEntries, newEntries).collect(joining("\0")));
                 Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
             } catch (NoSuchFileException _) {
                 // The process is not confined, or has exited.

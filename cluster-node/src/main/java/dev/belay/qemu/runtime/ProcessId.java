@@ -3,7 +3,6 @@ package dev.belay.qemu.runtime;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -61,9 +60,7 @@ public record ProcessId(long pid, long startTicks) {
      */
     private static Optional<String[]> readStat(long pid) {
         try {
-            var line =
-                    Files.readString(
-                            Path.of("/proc/" + pid + "/stat"), ISO_8859_1);
+            var line = Files.readString(Path.of("/proc/" + pid + "/stat"), ISO_8859_1);
             return Optional.of(line.substring(line.lastIndexOf(')') + 2).split(" "));
         } catch (IOException e) {
             return Optional.empty();

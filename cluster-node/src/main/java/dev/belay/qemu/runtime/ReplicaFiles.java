@@ -9,7 +9,6 @@ import dev.belay.os.Directories;
 import dev.belay.qemu.libvirt.StartDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * Derives the state of this server's bridges and their uplinks from a snapshot of its network
@@ -135,10 +134,7 @@ public record BridgeView(
     }
 
     private String unknownUplinkMessage(Link bridge) {
-        var candidates =
-                uplinkCandidates(bridge).stream()
-                        .map(Link::name)
-                        .collect(joining(" or "));
+        var candidates = uplinkCandidates(bridge).stream().map(Link::name).collect(joining(" or "));
         return "cannot determine which port of %s is the uplink%s; set it in belay.uplinks"
                 .formatted(bridge.name(), candidates.isEmpty() ? "" : ": " + candidates);
     }

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Runs {@code deployment/leash/test.sh}, which has a test function for each guarantee of the watchdog
- * program.
+ * Runs {@code deployment/leash/test.sh}, which has a test function for each guarantee of the
+ * watchdog program.
  */
 @Tag("failover")
 @Tag("smoke")

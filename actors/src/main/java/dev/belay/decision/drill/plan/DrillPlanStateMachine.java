@@ -5,10 +5,7 @@ import static dev.belay.decision.Decision.conflict;
 import static dev.belay.decision.Decision.unsupported;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.drill.plan.DrillPlan.LastDrill;
 import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlanEvent.DrillBegan;
@@ -16,7 +13,6 @@ import dev.belay.decision.drill.plan.DrillPlanEvent.DrillEnded;
 import dev.belay.decision.drill.plan.DrillPlanEvent.DrillsPlanned;
 import dev.belay.model.ServerName;
 import java.time.Instant;
-import java.util.List;
 import java.util.stream.Stream;
 
 /**

@@ -398,10 +398,7 @@ public record VmEvacuationStatus(
                         .filter(server -> !isOn(state.runRight(), server.name()))
                         .flatMap(server ->
                                 ServerEligibility.refusal(
-                                        state.vm(),
-                                        state.spec().memoryMiB(),
-                                        server,
-                                        List.of())
+                                        state.vm(), state.spec().memoryMiB(), server, List.of())
                                         .stream())
                         .toList();
         return refusals.isEmpty()

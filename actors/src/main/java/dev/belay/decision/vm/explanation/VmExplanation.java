@@ -35,7 +35,6 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -148,9 +147,7 @@ public final class VmExplanation {
         return state instanceof Present s
                 ? VmLevels.ipv6OnlyWarning(s.spec())
                         .or(() -> VmLevels.untestedWarning(s.spec()))
-                        .or(() ->
-                                StartReadiness.notice(s.spec(), view)
-                                        .map(notice -> notice + "."))
+                        .or(() -> StartReadiness.notice(s.spec(), view).map(notice -> notice + "."))
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;

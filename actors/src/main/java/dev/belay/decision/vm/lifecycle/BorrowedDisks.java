@@ -109,8 +109,7 @@ final class BorrowedDisks {
             VmDecisionBuilder builder, Pairing state, RunRight mirror) {
         var context = builder.context();
         var unhealthyComponent =
-                context.view()
-                        .worstUnhealthyComponent(state.runRight().server(), state.spec());
+                context.view().worstUnhealthyComponent(state.runRight().server(), state.spec());
         if (unhealthyComponent.isEmpty()
                 || !ServerEligibility.canGoSolo(context.view(), state.runRight())
                 || !ServerEligibility.canGoSolo(context.view(), mirror)) {
@@ -239,9 +238,7 @@ final class BorrowedDisks {
                     state.vm().secondarySearch().refusals().equals(List.of(refusal.get()));
             return isAlreadyRecorded
                     ? builder
-                    : builder.add(
-                            new VmEvent.NoPeerFound(
-                                    builder.at(), List.of(refusal.get())));
+                    : builder.add(new VmEvent.NoPeerFound(builder.at(), List.of(refusal.get())));
         }
         builder.add(new VmEvent.PairGranted(builder.at(), state.runRight(), lender));
         return builder.addAction(reserveMemory(state.vm(), lender))

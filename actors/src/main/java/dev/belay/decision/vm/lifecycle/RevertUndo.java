@@ -3,8 +3,6 @@ package dev.belay.decision.vm.lifecycle;
 import static dev.belay.decision.Decision.conflict;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.DiskChange;

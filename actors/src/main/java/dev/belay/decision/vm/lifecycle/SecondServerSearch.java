@@ -47,8 +47,7 @@ final class SecondServerSearch {
                 && (vm.needsSecondServer()
                         || (vm.mirror().isEmpty()
                                 && !DiskJobs.mustDeferChanges(builder)
-                                && EvacuationPolicy.shouldMigrate(
-                                        vm, runRight, builder.view())));
+                                && EvacuationPolicy.shouldMigrate(vm, runRight, builder.view())));
     }
 
     /**
@@ -114,10 +113,7 @@ final class SecondServerSearch {
                             .filter(stage -> stage != vm.firstSyncStage());
             return builder.add(
                             new VmEvent.PairingTried(
-                                    builder.at(),
-                                    server,
-                                    priorRefusals,
-                                    firstStageOverride))
+                                    builder.at(), server, priorRefusals, firstStageOverride))
                     .addAction(
                             new VmAction.Reserve(
                                     server,

@@ -4,8 +4,6 @@ import static dev.belay.decision.Decision.conflict;
 import static dev.belay.decision.Decision.unsupported;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;

@@ -4,8 +4,6 @@ import static dev.belay.decision.Decision.unsupported;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -20,7 +18,6 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /** Handles requests to create a VM, either with new disks or with the disks of an earlier VM. */
 final class VmCreation {
@@ -113,9 +110,7 @@ final class VmCreation {
                                 .orElse("Several"),
                         vm,
                         candidates.getFirst().lastEpoch(),
-                        candidates.stream()
-                                .map(VmCreation::describe)
-                                .collect(joining("; ")));
+                        candidates.stream().map(VmCreation::describe).collect(joining("; ")));
     }
 
     private static String describe(OrphanedDisks orphaned) {

@@ -3,7 +3,6 @@ package dev.belay.decision.vm.lifecycle;
 import static dev.belay.decision.Decision.unsupported;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.state.VmEvent;

@@ -3,8 +3,6 @@ package dev.belay.decision.vm.lifecycle;
 import static dev.belay.decision.Decision.conflict;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
@@ -120,7 +118,6 @@ final class VmMigration {
     }
 
     static VmDecisionBuilder cancel(VmDecisionBuilder builder) {
-        return builder.add(
-                new VmEvent.MigrationRequested(builder.at(), Optional.empty()));
+        return builder.add(new VmEvent.MigrationRequested(builder.at(), Optional.empty()));
     }
 }

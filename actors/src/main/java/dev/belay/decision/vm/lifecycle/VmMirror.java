@@ -196,9 +196,7 @@ final class VmMirror {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.add(
-                                        new VmEvent.SoloGranted(
-                                                builder.at(), primary, mirror, reason))
+                        builder.add(new VmEvent.SoloGranted(builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.GoSolo(primary, mirror))
                                 .addAction(new VmAction.StopReplica(mirror, true)))
                 .orElse(builder);

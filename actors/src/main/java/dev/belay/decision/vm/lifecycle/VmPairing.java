@@ -300,9 +300,7 @@ final class VmPairing {
         if (state.purpose() == PairPurpose.MIGRATION) {
             return completeMigration(builder, state).build();
         }
-        builder.add(
-                        new VmEvent.LockstepReached(
-                                builder.at(), state.primary(), state.secondary()))
+        builder.add(new VmEvent.LockstepReached(builder.at(), state.primary(), state.secondary()))
                 .addAction(
                         new VmAction.ScheduleStabilized(
                                 VmRecovery.STABLE_RUN_TIME, state.secondary().epoch()));
@@ -321,9 +319,7 @@ final class VmPairing {
         if (!ServerEligibility.canGoSolo(builder.view(), state.secondary())) {
             return abortSync(builder, state, "the target server is not responding", false);
         }
-        var reason =
-                EvacuationPolicy.departureReason(
-                        state.vm(), state.primary(), builder.view());
+        var reason = EvacuationPolicy.departureReason(state.vm(), state.primary(), builder.view());
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
         return VmSolo.goSolo(builder, state.secondary(), state.primary(), reason);
     }
@@ -352,11 +348,7 @@ final class VmPairing {
         }
         builder.add(
                 new VmEvent.PairAborted(
-                        builder.at(),
-                        state.primary(),
-                        state.secondary(),
-                        reason,
-                        skipSolo));
+                        builder.at(), state.primary(), state.secondary(), reason, skipSolo));
         if (!skipSolo) {
             builder.addAction(new VmAction.GoSolo(state.primary(), state.secondary()));
         }

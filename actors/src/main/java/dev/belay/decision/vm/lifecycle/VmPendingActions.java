@@ -109,9 +109,7 @@ public final class VmPendingActions {
             case Placing s ->
                     List.of(
                             new VmAction.Reserve(
-                                    s.candidate(),
-                                    s.vm().epoch().next(),
-                                    s.spec().memoryMiB()));
+                                    s.candidate(), s.vm().epoch().next(), s.spec().memoryMiB()));
             case Starting s ->
                     List.of(
                             VmActions.start(s.vm(), s.runRight()),

@@ -86,9 +86,7 @@ public final class VmRecovery {
      */
     static VmDecisionBuilder recordTimings(
             VmDecisionBuilder builder, RunRight runRight, List<Timing> timings) {
-        var at =
-                builder.at()
-                        .minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
+        var at = builder.at().minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
         var reportSteps = new ArrayList<>(builder.context().timedSteps());
         for (var timing : timings) {
             at = at.plusMillis(timing.tookMs());
@@ -172,9 +170,7 @@ public final class VmRecovery {
     static VmDecisionBuilder restartElsewhere(
             VmDecisionBuilder builder, RunRight runRight, String reason) {
         beginPlannedFailover(builder, runRight, reason);
-        return builder.add(
-                        new VmEvent.StopBegan(
-                                builder.at(), runRight, false, true, reason))
+        return builder.add(new VmEvent.StopBegan(builder.at(), runRight, false, true, reason))
                 .addAction(new VmAction.StopReplica(runRight, false));
     }
 
@@ -331,9 +327,7 @@ public final class VmRecovery {
             return;
         }
         int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
-        builder.add(
-                new VmEvent.FailoverBegan(
-                        builder.at(), number, cause, runRight, fencing));
+        builder.add(new VmEvent.FailoverBegan(builder.at(), number, cause, runRight, fencing));
     }
 
     /**
@@ -346,8 +340,7 @@ public final class VmRecovery {
             return;
         }
         builder.add(
-                new VmEvent.FailoverBegan(
-                        builder.at(), Failover.PLANNED, reason, runRight, false));
+                new VmEvent.FailoverBegan(builder.at(), Failover.PLANNED, reason, runRight, false));
     }
 
     static String describe(Cause cause, String detail) {
@@ -377,9 +370,7 @@ public final class VmRecovery {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.add(
-                                        new VmEvent.MirrorEnded(
-                                                builder.at(), primary, mirror, reason))
+                        builder.add(new VmEvent.MirrorEnded(builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.StopReplica(mirror, true))
                                 .addAction(new VmAction.Release(mirror.server(), mirror.epoch())))
                 .orElse(builder);

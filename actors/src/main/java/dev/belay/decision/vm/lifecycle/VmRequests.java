@@ -92,9 +92,7 @@ final class VmRequests {
 
     private static Decision<VmEvent, VmAction> start(VmDecisionBuilder builder) {
         boolean wasStopped = builder.state() instanceof Stopped;
-        builder.add(
-                new VmEvent.DesiredStateChanged(
-                        builder.at(), DesiredState.RUNNING, false));
+        builder.add(new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
         return (wasStopped ? VmPlacement.advance(builder, List.of()) : builder).build();
     }
 
@@ -171,9 +169,7 @@ final class VmRequests {
             return rejection.get();
         }
         recordStopRequest(builder, false)
-                .add(
-                        new VmEvent.RevertRequested(
-                                builder.at(), revert.spec(), vm.shouldRun()));
+                .add(new VmEvent.RevertRequested(builder.at(), revert.spec(), vm.shouldRun()));
         return beginStop(state, builder, true);
     }
 

@@ -5,8 +5,6 @@ import static dev.belay.decision.Decision.conflict;
 import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
-import dev.belay.decision.Decision.Reason;
-import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
@@ -342,11 +340,7 @@ final class VmSolo {
             VmDecisionBuilder builder, RunRight runRight, boolean kill) {
         return builder.add(
                         new VmEvent.StopBegan(
-                                builder.at(),
-                                runRight,
-                                kill,
-                                false,
-                                "requested by the user"))
+                                builder.at(), runRight, kill, false, "requested by the user"))
                 .addAction(new VmAction.StopReplica(runRight, kill));
     }
 

@@ -215,8 +215,7 @@ public final class VmStateMachine {
                                                             + " reserved "
                                                             + state.spec().memoryMiB()
                                                             + " MiB of memory"),
-                                    new RunRight(
-                                            state.name(), epoch, server, incarnation))
+                                    new RunRight(state.name(), epoch, server, incarnation))
                             .build();
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->

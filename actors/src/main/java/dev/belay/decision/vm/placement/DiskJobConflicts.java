@@ -9,7 +9,6 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.PairPurpose;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * Resolves conflicts between a {@link DiskJob} and a planned change that would abort it: a
@@ -52,10 +51,7 @@ public final class DiskJobConflicts {
     }
 
     public static String describeJobs(Vm vm) {
-        return vm.jobs().stream()
-                .map(DiskJob::title)
-                .distinct()
-                .collect(joining(" and "));
+        return vm.jobs().stream().map(DiskJob::title).distinct().collect(joining(" and "));
     }
 
     /** Returns why a new job must be refused, or empty if it may begin. */

@@ -125,8 +125,7 @@ public final class EvacuationPolicy {
                         state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
                 .anyMatch(server ->
                         server.freeMiB()
-                                >= PairEligibility.secondaryMiB(
-                                                state.spec(), PairPurpose.LOCKSTEP)
+                                >= PairEligibility.secondaryMiB(state.spec(), PairPurpose.LOCKSTEP)
                                         + VmPriority.claimedMiB(state.spec(), server, view));
     }
 

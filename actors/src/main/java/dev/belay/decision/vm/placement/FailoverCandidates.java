@@ -36,8 +36,7 @@ public final class FailoverCandidates {
         var writersByPath = writersByPath(server, vms);
         return vms.stream()
                 .filter(state -> state.spec().placement().allows(server))
-                .filter(state ->
-                        state.spec().adopted().isPresent() || mayTakeOver(server, state))
+                .filter(state -> state.spec().adopted().isPresent() || mayTakeOver(server, state))
                 .map(state ->
                         new Candidate(
                                 specToCheck(state.vm()),

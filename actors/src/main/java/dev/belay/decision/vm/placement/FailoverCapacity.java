@@ -67,8 +67,7 @@ public final class FailoverCapacity {
             if (target.isPresent()) {
                 placedVms.add(name(state));
                 remainingView =
-                        withMemoryReserved(
-                                remainingView, target.get(), state.spec().memoryMiB());
+                        withMemoryReserved(remainingView, target.get(), state.spec().memoryMiB());
             } else if (ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals)
                     .isPresent()) {
                 shortages.put(

@@ -19,7 +19,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -116,9 +115,7 @@ public final class ServerEligibility {
             return Optional.empty();
         }
         var serverNames =
-                vm.upToDateServers().stream()
-                        .map(ServerName::value)
-                        .collect(joining(" and "));
+                vm.upToDateServers().stream().map(ServerName::value).collect(joining(" and "));
         return Optional.of(
                 new PlacementRefusal(
                         server.name(),

@@ -15,7 +15,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -242,9 +241,6 @@ public final class DiskChange {
     }
 
     private static String joinNames(Set<ServerName> servers) {
-        return servers.stream()
-                .map(ServerName::value)
-                .sorted()
-                .collect(joining(" and "));
+        return servers.stream().map(ServerName::value).sorted().collect(joining(" and "));
     }
 }
