@@ -102,7 +102,7 @@ public final class MembershipStateMachine {
                     .orElseGet(() -> conflict("This token was already used by another machine"));
         }
         return refusalReason(members, at, join, token)
-                .map(MembershipStateMachine::conflict)
+                .<Decision<MembershipEvent, Void>>map(Decision::conflict)
                 .orElseGet(() -> accepted(nodeAddedEvent(members, at, join)));
     }
 

@@ -45,7 +45,7 @@ final class RevertUndo {
         return DiskChange.validate(
                         DiskChange.withDisksOf(builder.vm(), undo.disks(), Optional.empty()),
                         undo.spec())
-                .map(RevertUndo::conflict)
+                .<Decision<VmEvent, VmAction>>map(Decision::conflict)
                 .orElseGet(() ->
                         builder.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
                                 .build());
