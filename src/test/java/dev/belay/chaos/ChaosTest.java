@@ -132,7 +132,7 @@ class ChaosTest {
                 "looks-" + location,
                 guest,
                 location,
-                Workload.LOOKS,
+                Workload.READ_BOOT_ID,
                 TIMEOUT,
                 () ->
                         location.equals("outside")

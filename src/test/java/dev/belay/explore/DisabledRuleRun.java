@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.EnumSet;
 import java.util.HashSet;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -60,8 +59,8 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
                         Files.readString(scenario.resolve("steps"))
                                 .lines()
                                 .filter(line -> line.startsWith("off "))
-                                .map(line -> line.substring("off ".length()).replace('-', '_'))
-                                .map(rule -> Rule.valueOf(rule.toUpperCase(Locale.ROOT)))
+                                .map(line -> line.substring("off ".length()))
+                                .map(Rule::parse)
                                 .toList();
                 if (disabledRules.size() == 1) {
                     remaining.remove(disabledRules.getFirst());

@@ -104,29 +104,29 @@ class ExplorerTest {
     /** For each rule, a seed that causes a violation when the rule is disabled. */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
-                    Map.entry(Rule.TEST_AND_SET, 142L),
-                    Map.entry(Rule.STORE_FIRST, 21L),
-                    Map.entry(Rule.CLEAR_FAILED_STARTS, 90L),
-                    Map.entry(Rule.END_BEFORE_GONE, 10L),
-                    Map.entry(Rule.FRESH_GRANTS, 462L),
-                    Map.entry(Rule.LEASE_FROM_SENDING, 36L),
-                    Map.entry(Rule.ADOPTION_EXTENDS_NOTHING, 35L),
-                    Map.entry(Rule.GATE, 36L),
+                    Map.entry(Rule.UNIQUE_SEQUENCE_NUMBERS, 142L),
+                    Map.entry(Rule.COMMIT_BEFORE_ACTIONS, 21L),
+                    Map.entry(Rule.TERMINATE_FAILED_STARTS, 90L),
+                    Map.entry(Rule.VERIFY_TERMINATION, 10L),
+                    Map.entry(Rule.GRANT_FROM_CURRENT_STATE, 462L),
+                    Map.entry(Rule.LEASE_STARTS_AT_REQUEST, 36L),
+                    Map.entry(Rule.REATTACH_KEEPS_DEADLINE, 35L),
+                    Map.entry(Rule.PACKET_FILTER, 36L),
                     Map.entry(Rule.LEASE_BEFORE_START, 1783L),
-                    Map.entry(Rule.RIGHT_INCARNATION, 3487L),
-                    Map.entry(Rule.WAIT_FOR_THE_LEASE, 9L),
-                    Map.entry(Rule.WAIT_FROM_THE_COMMIT, 307L),
-                    Map.entry(Rule.SEEN_OFF, 77L),
-                    Map.entry(Rule.FREEZE, 67L),
-                    Map.entry(Rule.FLOOR_ON_DISK, 1860L),
-                    Map.entry(Rule.CLEAN_BEFORE_SUCCESSION, 33L),
+                    Map.entry(Rule.START_CHECKS_INCARNATION, 3487L),
+                    Map.entry(Rule.WAIT_FOR_LEASE_EXPIRY, 9L),
+                    Map.entry(Rule.COMMIT_SUSPICION_BEFORE_WAIT, 307L),
+                    Map.entry(Rule.VERIFY_POWER_OFF, 77L),
+                    Map.entry(Rule.NO_MASS_FENCING, 67L),
+                    Map.entry(Rule.PERSIST_EPOCH_FLOOR, 1860L),
+                    Map.entry(Rule.FINISH_CLEANUP_BEFORE_REPORT, 33L),
                     Map.entry(Rule.DISK_LOCK, 36L),
-                    Map.entry(Rule.HONEST_AGENT, 66L),
-                    Map.entry(Rule.DOUBTS_HAVE_NUMBERS, 14097L),
-                    Map.entry(Rule.HEARD_ENDS_DOUBT, 0L),
-                    Map.entry(Rule.STAYS_PAUSED, 16L),
-                    Map.entry(Rule.DOUBT_REFUSES, 72L),
-                    Map.entry(Rule.CLEAN_ON_DISK, 35319L));
+                    Map.entry(Rule.RELIABLE_FENCE_AGENT, 66L),
+                    Map.entry(Rule.SEPARATE_WAIT_PER_SUSPICION, 14097L),
+                    Map.entry(Rule.RESPONSE_CLEARS_SUSPICION, 0L),
+                    Map.entry(Rule.WATCHDOG_PAUSE_SURVIVES_SIGNALS, 16L),
+                    Map.entry(Rule.NO_LEASES_OR_VMS_FOR_SUSPECTS, 72L),
+                    Map.entry(Rule.PERSIST_CLEANUP, 35319L));
 
     static Stream<Arguments> rules() {
         return DisabledRuleRun.arguments(VIOLATING_SEEDS);
@@ -146,12 +146,12 @@ class ExplorerTest {
                 .containsExactlyInAnyOrder(
                         // If the journal skips its precondition checks, the server still rejects
                         // the resulting commands.
-                        Rule.GUARDS,
+                        Rule.JOURNAL_CHECKS_PRECONDITIONS,
                         // Without the watchdog, the packet filter still blocks the guest's output
                         // when the lease expires.
-                        Rule.LEASH,
+                        Rule.WATCHDOG,
                         // A server terminates all its VMs before it gets a new incarnation
                         // (generation number), so no old watchdog is left.
-                        Rule.LEASH_BY_INCARNATION);
+                        Rule.WATCHDOG_PER_INCARNATION);
     }
 }

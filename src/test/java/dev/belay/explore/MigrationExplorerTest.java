@@ -61,9 +61,9 @@ class MigrationExplorerTest {
     /** Each seed is known to cause a violation when its rule is disabled. */
     @ParameterizedTest
     @CsvSource({
-        "ONE_GOES_ON, false, 11",
+        "SINGLE_WINNER, false, 11",
         "LOCKSTEP_BEFORE_PROMOTION, true, 886",
-        "SEEN_AT_BOTH, true, 0",
+        "SECONDARY_VERIFIES_LOCKSTEP, true, 0",
         "DISK_LOCK, false, 65"
     })
     void disablingRuleViolatesInvariant(Rule rule, boolean mirrored, long seed) {

@@ -38,8 +38,8 @@ class MirrorExplorerTest {
     @ParameterizedTest
     @CsvSource({
         "RUNNING, 0, 6", "RUNNING, 1, 3", "RUNNING, 2, 2",
-        "RAISING, 0, 6", "RAISING, 1, 3", "RAISING, 2, 2",
-        "PARTED, 0, 5", "PARTED, 1, 3", "PARTED, 2, 2"
+        "ABOUT_TO_SYNC, 0, 6", "ABOUT_TO_SYNC, 1, 3", "ABOUT_TO_SYNC, 2, 2",
+        "PAIR_DISCONNECTED, 0, 5", "PAIR_DISCONNECTED, 1, 3", "PAIR_DISCONNECTED, 2, 2"
     })
     void exhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
         var result =
@@ -80,14 +80,14 @@ class MirrorExplorerTest {
     /** For each rule, a seed that causes a violation when the rule is disabled. */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
-                    Map.entry(Rule.HELD_FOR_THE_SECOND, 1L),
-                    Map.entry(Rule.OWN_DISK_OUTDATED_FIRST, 1062L),
-                    Map.entry(Rule.OWN_DISK_STAYS_OUT, 3179L),
-                    Map.entry(Rule.LEG_IN_AFTER_SYNC, 0L),
-                    Map.entry(Rule.WINNERS_LEG_ONLY, 39L),
-                    Map.entry(Rule.LOCKED_OUT, 400L),
-                    Map.entry(Rule.ONE_LEG_AFTER_A_START, 24L),
-                    Map.entry(Rule.SEEN_AT_BOTH, 0L));
+                    Map.entry(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS, 1L),
+                    Map.entry(Rule.MARK_FAILED_DISK_OUTDATED_FIRST, 1062L),
+                    Map.entry(Rule.OUTDATED_DISK_STAYS_UNUSED, 3179L),
+                    Map.entry(Rule.DISK_SYNC_BEFORE_LOCKSTEP, 0L),
+                    Map.entry(Rule.MARK_LOSER_DISK_OUTDATED, 39L),
+                    Map.entry(Rule.BLOCK_LOSER_WRITES, 400L),
+                    Map.entry(Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART, 24L),
+                    Map.entry(Rule.SECONDARY_VERIFIES_LOCKSTEP, 0L));
 
     static Stream<Arguments> rules() {
         return DisabledRuleRun.arguments(VIOLATING_SEEDS);

@@ -26,8 +26,8 @@ class PairExplorerTest {
     @ParameterizedTest
     @CsvSource({
         "RUNNING, 0, 6", "RUNNING, 1, 3", "RUNNING, 2, 1",
-        "RAISING, 0, 7", "RAISING, 1, 3", "RAISING, 2, 1",
-        "PARTED, 0, 4", "PARTED, 1, 3", "PARTED, 2, 1"
+        "ABOUT_TO_SYNC, 0, 7", "ABOUT_TO_SYNC, 1, 3", "ABOUT_TO_SYNC, 2, 1",
+        "PAIR_DISCONNECTED, 0, 4", "PAIR_DISCONNECTED, 1, 3", "PAIR_DISCONNECTED, 2, 1"
     })
     void shallowExhaustiveSearchFindsNoViolation(
             InitialState initialState, int maxFaults, int depth) {
@@ -38,8 +38,8 @@ class PairExplorerTest {
     @ParameterizedTest
     @CsvSource({
         "RUNNING, 0, 8", "RUNNING, 1, 4", "RUNNING, 2, 2",
-        "RAISING, 0, 9", "RAISING, 1, 4", "RAISING, 2, 2",
-        "PARTED, 0, 6", "PARTED, 1, 4", "PARTED, 2, 2"
+        "ABOUT_TO_SYNC, 0, 9", "ABOUT_TO_SYNC, 1, 4", "ABOUT_TO_SYNC, 2, 2",
+        "PAIR_DISCONNECTED, 0, 6", "PAIR_DISCONNECTED, 1, 4", "PAIR_DISCONNECTED, 2, 2"
     })
     void exhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
         var result =
@@ -85,18 +85,18 @@ class PairExplorerTest {
     /** For each rule, a seed that causes a violation when the rule is disabled. */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
-                    Map.entry(Rule.HELD_FOR_THE_SECOND, 3L),
-                    Map.entry(Rule.LEG_IN_AFTER_SYNC, 11L),
-                    Map.entry(Rule.ONE_GOES_ON, 5L),
-                    Map.entry(Rule.WINNERS_LEG_ONLY, 16L),
-                    Map.entry(Rule.OVERLAYS_ARE_DISK, 321L),
-                    Map.entry(Rule.LOCKED_OUT, 54L),
-                    Map.entry(Rule.ONE_LEG_AFTER_A_START, 1297L),
+                    Map.entry(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS, 3L),
+                    Map.entry(Rule.DISK_SYNC_BEFORE_LOCKSTEP, 11L),
+                    Map.entry(Rule.SINGLE_WINNER, 5L),
+                    Map.entry(Rule.MARK_LOSER_DISK_OUTDATED, 16L),
+                    Map.entry(Rule.KEEP_UNMERGED_OVERLAYS, 321L),
+                    Map.entry(Rule.BLOCK_LOSER_WRITES, 54L),
+                    Map.entry(Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART, 1297L),
                     Map.entry(Rule.LOCKSTEP_BEFORE_PROMOTION, 288L),
-                    Map.entry(Rule.SEEN_AT_BOTH, 7L),
+                    Map.entry(Rule.SECONDARY_VERIFIES_LOCKSTEP, 7L),
                     Map.entry(Rule.ONLY_IPV4, 3L),
-                    Map.entry(Rule.SILENT_END, 3L),
-                    Map.entry(Rule.LEASH_IN_LOCKSTEP, 106830L));
+                    Map.entry(Rule.BLOCK_OUTPUT_BEFORE_TERMINATION, 3L),
+                    Map.entry(Rule.ENFORCE_LEASE_IN_LOCKSTEP, 106830L));
 
     static Stream<Arguments> rules() {
         return DisabledRuleRun.arguments(VIOLATING_SEEDS);
@@ -119,10 +119,10 @@ class PairExplorerTest {
                         // This rule forbids a peer's heartbeat to resume a paused replica. It is
                         // redundant, because a paused replica no longer exchanges lockstep
                         // confirmations.
-                        Rule.WOKEN_BY_THE_QUORUM,
+                        Rule.RESUME_REQUIRES_LEASE,
                         // This rule blocks the output of a replica that resumes after a pause. It
                         // is redundant, because the replica has already blocked its output on
                         // losing its peer.
-                        Rule.WAKES_MUTE);
+                        Rule.BLOCK_OUTPUT_BEFORE_RESUME);
     }
 }

@@ -2,7 +2,6 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.explore.Rule;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -58,10 +57,6 @@ class VocabularyTest {
         for (var file : SafetyRulesTest.sources()) {
             if (file.toString().endsWith(".java")) {
                 var source = Files.readString(file);
-                if (source.startsWith("package " + Rule.class.getPackageName())) {
-                    // The explorer's enum constants appear in saved traces and command lines.
-                    source = source.replaceAll("LEASH|LEG", "");
-                }
                 findRetiredTerms(source)
                         .forEach(term -> violations.add(file.getFileName() + ": " + term));
             }

@@ -14,7 +14,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Locale;
 
 /**
  * One chaos run. It starts clients for a cluster's VMs, injects a seeded sequence of faults,
@@ -222,20 +221,15 @@ final class ChaosRun {
             // These clients run in each server's network namespace, so they can reach a VM on that
             // server even during a partition.
             cluster.servers()
-                    .forEach(server -> startClient(guest, Workload.LOOKS, server, readTimeout));
+                    .forEach(server ->
+                            startClient(guest, Workload.READ_BOOT_ID, server, readTimeout));
         }
 
         private void startClient(
                 Guest guest, Workload workload, String location, Duration readTimeout) {
             // Clients write their names to the guest's disk. The run ID distinguishes these lines
             // from those of earlier runs.
-            var name =
-                    "%s-%s-%s-%s"
-                            .formatted(
-                                    guest.name(),
-                                    workload.name().toLowerCase(Locale.ROOT),
-                                    location,
-                                    runId);
+            var name = "%s-%s-%s-%s".formatted(guest.name(), workload, location, runId);
             clients.add(
                     new RecordingClient(
                             recorder,

@@ -21,11 +21,11 @@ record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
     public Connection connect(String address, Workload workload, Duration timeout)
             throws IOException {
         return switch (workload) {
-            case HOLDS, COMES ->
+            case ECHO_ON_ONE_CONNECTION, ECHO_ON_NEW_CONNECTIONS ->
                     webConnection(WebClient.https(guest, WebPage.SMALL, timeout), "echo?text=");
-            case LOOKS ->
+            case READ_BOOT_ID ->
                     webConnection(WebClient.http(guest, WebPage.SMALL, BOOT_ID_TIMEOUT), "boot?");
-            case WRITES -> databaseConnection(new DatabaseLines(guest));
+            case WRITE_TO_DISK -> databaseConnection(new DatabaseLines(guest));
         };
     }
 

@@ -19,20 +19,20 @@ final class RecordingClient implements AutoCloseable {
 
     /** The request pattern of a client. */
     enum Workload {
-        /** Sends echo requests over one long-lived connection. */
-        HOLDS(7, false, Duration.ofMillis(50)),
-        /** Opens a new connection for each echo request. */
-        COMES(7, true, Duration.ofMillis(250)),
-        /** Writes lines to the guest's disk. */
-        WRITES(8, false, Duration.ofMillis(100)),
-        /** Requests the guest's boot ID. */
-        LOOKS(9, true, Duration.ofMillis(500));
+        ECHO_ON_ONE_CONNECTION("holds", 7, false, Duration.ofMillis(50)),
+        ECHO_ON_NEW_CONNECTIONS("comes", 7, true, Duration.ofMillis(250)),
+        WRITE_TO_DISK("writes", 8, false, Duration.ofMillis(100)),
+        READ_BOOT_ID("looks", 9, true, Duration.ofMillis(500));
+
+        /** Identifies the workload in client names. */
+        private final String label;
 
         private final int port;
         private final boolean connectsPerRequest;
         private final Duration interval;
 
-        Workload(int port, boolean connectsPerRequest, Duration interval) {
+        Workload(String label, int port, boolean connectsPerRequest, Duration interval) {
+            this.label = label;
             this.port = port;
             this.connectsPerRequest = connectsPerRequest;
             this.interval = interval;
@@ -44,6 +44,11 @@ final class RecordingClient implements AutoCloseable {
          */
         int port() {
             return port;
+        }
+
+        @Override
+        public String toString() {
+            return label;
         }
     }
 
@@ -92,7 +97,7 @@ final class RecordingClient implements AutoCloseable {
      */
     static boolean isTestGuest(String address) {
         try (var connection =
-                TestGuestProtocol.INSTANCE.connect(address, Workload.LOOKS, PROBE_TIMEOUT)) {
+                TestGuestProtocol.INSTANCE.connect(address, Workload.READ_BOOT_ID, PROBE_TIMEOUT)) {
             return connection.request("").matches("[0-9a-f-]{36} [0-9.]+ [0-9]+");
         } catch (IOException e) {
             return false;
@@ -120,7 +125,7 @@ final class RecordingClient implements AutoCloseable {
         try (var connection = guest.protocol().connect(guest.address(), workload, timeout)) {
             currentConnection = Optional.of(connection);
             connectionCount++;
-            if (workload == Workload.LOOKS) {
+            if (workload == Workload.READ_BOOT_ID) {
                 // The guest replies as soon as it accepts the connection, so the request's
                 // timestamp is taken before connecting.
                 sendRequest(connectNanos, "?", connection);

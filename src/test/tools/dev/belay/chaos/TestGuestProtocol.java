@@ -43,10 +43,8 @@ final class TestGuestProtocol implements GuestProtocol {
 
         @Override
         public String request(String text) throws IOException {
-            if (workload
-                    != Workload
-                            .LOOKS) { // This workload only reads the boot ID, which the guest sends
-                // unprompted.
+            // This workload only reads the boot ID, which the guest sends unprompted.
+            if (workload != Workload.READ_BOOT_ID) {
                 socket.getOutputStream().write((text + "\n").getBytes(StandardCharsets.US_ASCII));
             }
             var reply = in.readLine();
@@ -70,7 +68,7 @@ final class TestGuestProtocol implements GuestProtocol {
 
     @Override
     public long lineCount(String address) throws IOException {
-        try (var diskService = connect(address, Workload.WRITES, DISK_READ_TIMEOUT)) {
+        try (var diskService = connect(address, Workload.WRITE_TO_DISK, DISK_READ_TIMEOUT)) {
             var reply = diskService.request("?");
             if (!reply.matches("[0-9]+ .*")) {
                 throw new IOException("unexpected reply from the guest's disk service: " + reply);
@@ -81,7 +79,7 @@ final class TestGuestProtocol implements GuestProtocol {
 
     @Override
     public void readLines(String address, LineConsumer consumer) throws IOException {
-        try (var diskService = connect(address, Workload.WRITES, DISK_READ_TIMEOUT)) {
+        try (var diskService = connect(address, Workload.WRITE_TO_DISK, DISK_READ_TIMEOUT)) {
             for (long lineNumber = 1; ; ) {
                 var lines = diskService.request("@" + lineNumber);
                 if (lines.isEmpty()) {

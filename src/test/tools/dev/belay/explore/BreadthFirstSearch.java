@@ -67,7 +67,7 @@ final class BreadthFirstSearch {
         var world = new World(config, false);
         var stepper = new Stepper(world, setupSteps);
         initialState.setUp(world, stepper);
-        stepper.take(Step.of(Verb.LIMIT, config.maxMessages()));
+        stepper.take(Step.of(Verb.LIMIT_MESSAGES, config.maxMessages()));
         world.faultBudget = maxFaults;
         List<Candidate> frontier = List.of(new Candidate(world, null));
         visited.add(key(world));
@@ -96,7 +96,7 @@ final class BreadthFirstSearch {
             var world = candidate.world().copy();
             var recoverySteps = new ArrayList<Step>();
             var scheduler = new FairScheduler(world, new Stepper(world, recoverySteps));
-            scheduler.takeStep(Verb.LIMIT, World.MAX_MESSAGES);
+            scheduler.takeStep(Verb.LIMIT_MESSAGES, World.MAX_MESSAGES);
             try {
                 scheduler.converge(scheduler::repairAllFaults);
             } catch (InvariantViolationException e) {

@@ -32,7 +32,7 @@ final class CounterexampleSearch {
                 disabledRules.stream().anyMatch(rule -> rule.level() == ProtectionLevel.SYSTEM)
                         ? ProtectionLevel.SYSTEM
                         : ProtectionLevel.RESTART;
-        if (disabledRules.contains(Rule.LEASE_PROOF_OF_A_PAIR)) {
+        if (disabledRules.contains(Rule.NO_LEASE_PROOF_IN_LOCKSTEP)) {
             // This violation needs both servers of a lockstep VM to be fenced without a fence
             // agent. They are fenced only if each also runs another VM, and if the remaining nodes
             // still form a quorum.
@@ -40,7 +40,7 @@ final class CounterexampleSearch {
         }
         return WorldConfig.of(2, 1, level, disabledRules)
                 .withHardware(true, disabledRules.contains(Rule.DISK_LOCK))
-                .withOperator(disabledRules.contains(Rule.TERMS_OF_THE_SERVER));
+                .withOperator(disabledRules.contains(Rule.USE_FENCED_SERVER_LEASE_DURATION));
     }
 
     /**

@@ -17,7 +17,7 @@ final class EnabledPairSteps {
         var steps = new ArrayList<Step>();
         for (var server : world.servers) {
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
-                steps.add(Step.of(Verb.NOTICE, server.index, i));
+                steps.add(Step.of(Verb.CHECK_REPLICATION, server.index, i));
                 boolean writeMayStayUnacknowledged =
                         !server.hypervisor.isActive(world, server.hypervisor.qemus.get(i))
                                 || server.hypervisor.qemus.get(i).role().isPrimary()
@@ -29,7 +29,7 @@ final class EnabledPairSteps {
             }
         }
         for (var link : world.cutLinks) {
-            steps.add(Step.of(Verb.MEND_WIRE, link.first(), link.second()));
+            steps.add(Step.of(Verb.RESTORE_LINK, link.first(), link.second()));
         }
         return steps;
     }
@@ -38,16 +38,16 @@ final class EnabledPairSteps {
         var steps = new ArrayList<Step>();
         for (var server : world.servers) {
             for (int other = server.index + 1; other < world.servers.length; other++) {
-                steps.add(Step.of(Verb.CUT_WIRE, server.index, other));
+                steps.add(Step.of(Verb.CUT_LINK, server.index, other));
             }
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
-                steps.add(Step.of(Verb.NOTICE, server.index, i, 1));
+                steps.add(Step.of(Verb.CHECK_REPLICATION, server.index, i, 1));
             }
             // Try to cut a pair off from the quorum while its servers stay connected. With only two
             // servers this is impossible, because they form a quorum themselves.
             if (world.servers.length > 2) {
-                steps.add(Step.of(Verb.ISLAND, server.nodeIndex()));
-                steps.add(Step.of(Verb.ISLAND, server.nodeIndex(), 1));
+                steps.add(Step.of(Verb.PARTITION, server.nodeIndex()));
+                steps.add(Step.of(Verb.PARTITION, server.nodeIndex(), 1));
             }
         }
         return steps;

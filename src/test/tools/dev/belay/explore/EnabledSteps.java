@@ -36,56 +36,56 @@ final class EnabledSteps {
     static boolean isFault(Step step) {
         return switch (step.verb()) {
             case TICK,
-                    TIMER,
-                    HEAR,
+                    FIRE_TIMER,
+                    REPORT_REACHABLE,
                     RETRY,
-                    LOOK,
-                    ASK,
+                    REFRESH_VIEW,
+                    REQUEST_JOIN,
                     RENEW,
-                    CATCH_UP,
+                    REFRESH_GRANT_CACHE,
                     START,
                     THAW,
                     POWER_ON,
-                    MEND,
+                    RECONNECT,
                     RESUME,
                     CONTINUE_QEMU,
-                    CONTINUE_LEASH,
+                    CONTINUE_WATCHDOG,
                     WRITE,
-                    MEND_WIRE,
-                    LIMIT,
-                    ACTIVATE,
+                    RESTORE_LINK,
+                    LIMIT_MESSAGES,
+                    EXIT_MAINTENANCE,
                     ARM ->
                     false;
-            case LISTEN, NOTICE -> step.c() != 0;
-            case RELEASE, CONFIRM_OFF -> false;
-            case MEMORY_IS -> step.b() != Health.HEALTHY.ordinal();
+            case CHECK_HEARTBEAT, CHECK_REPLICATION -> step.c() != 0;
+            case END_QUARANTINE, CONFIRM_OFF -> false;
+            case REPORT_MEMORY_HEALTH -> step.b() != Health.HEALTHY.ordinal();
             case DELIVER -> step.b() != 0 || step.c() != 0;
-            case WORK -> step.c() != 0;
-            case AGENT -> step.b() == 2;
+            case COMPLETE_OPERATION -> step.c() != 0;
+            case COMPLETE_FENCE_CALL -> step.b() == 2;
             case RECOVER -> false;
-            case DOUBLE,
-                    LOSE,
+            case DUPLICATE_MESSAGE,
+                    DROP_MESSAGE,
                     STOP,
-                    MISS,
+                    REPORT_UNREACHABLE,
                     LEAVE,
                     CRASH,
                     FREEZE,
                     POWER_OFF,
                     SUSPEND,
-                    CUT,
+                    DISCONNECT,
                     STOP_QEMU,
                     KILL_QEMU,
-                    STOP_LEASH,
-                    KILL_LEASH,
+                    STOP_WATCHDOG,
+                    KILL_WATCHDOG,
                     PANIC,
-                    DISK_FAILS,
-                    POWERS_OFF,
-                    SLIP,
+                    FAIL_DISK,
+                    POWER_OFF_GUEST,
+                    DRIFT_CLOCK,
                     REQUEST,
-                    CUT_WIRE,
-                    ISLAND,
-                    MAINTAIN,
-                    LEASE_IS,
+                    CUT_LINK,
+                    PARTITION,
+                    ENTER_MAINTENANCE,
+                    SET_LEASE_DURATION,
                     DISARM ->
                     true;
         };
@@ -103,7 +103,7 @@ final class EnabledSteps {
             }
         }
         if (world.isViewStale()) {
-            add(Verb.LOOK);
+            add(Verb.REFRESH_VIEW);
         }
         for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
             int instanceCount = world.instanceCount(world.entityId(entityIndex));
@@ -118,40 +118,41 @@ final class EnabledSteps {
                         Objects.requireNonNull(
                                 world.instance(world.entityId(entityIndex), instance));
                 for (int timer = 0; timer < entity.timers.size(); timer++) {
-                    add(Verb.TIMER, entityIndex, instance, timer);
+                    add(Verb.FIRE_TIMER, entityIndex, instance, timer);
                 }
             }
         }
         for (var server : world.servers) {
             int serverIndex = server.index;
             if (!isAdmitted(server)) {
-                add(Verb.ASK, serverIndex);
+                add(Verb.REQUEST_JOIN, serverIndex);
             }
             if (server.leaseExpiry - server.clock(world) < server.leaseTicks
                     && !hasLeaseReplyInFlight(serverIndex)) {
                 add(Verb.RENEW, serverIndex);
             }
             for (int workIndex = 0; workIndex < server.pendingWork.size(); workIndex++) {
-                add(Verb.WORK, serverIndex, workIndex, 0);
+                add(Verb.COMPLETE_OPERATION, serverIndex, workIndex, 0);
             }
-            add(Verb.HEAR, serverIndex);
+            add(Verb.REPORT_REACHABLE, serverIndex);
             add(Verb.POWER_ON, serverIndex);
             add(Verb.CONFIRM_OFF, serverIndex);
             if (world.maintenance(serverIndex).isPresent()) {
-                add(Verb.ACTIVATE, serverIndex);
+                add(Verb.EXIT_MAINTENANCE, serverIndex);
             }
             if (world.memoryHealth(serverIndex) != Health.HEALTHY) {
-                add(Verb.MEMORY_IS, serverIndex, Health.HEALTHY.ordinal());
+                add(Verb.REPORT_MEMORY_HEALTH, serverIndex, Health.HEALTHY.ordinal());
             }
             boolean hasStoppedQemu = false;
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 var qemu = server.hypervisor.qemus.get(i);
                 hasStoppedQemu |= qemu.isStopped();
                 if (qemu.watchdog() == QemuModel.WatchdogState.STOPPED) {
-                    add(Verb.CONTINUE_LEASH, serverIndex, i);
+                    add(Verb.CONTINUE_WATCHDOG, serverIndex, i);
                 }
                 if (qemu.suspended()
-                        || (qemu.paused() && !world.config.isEnabled(Rule.STAYS_PAUSED))) {
+                        || (qemu.paused()
+                                && !world.config.isEnabled(Rule.WATCHDOG_PAUSE_SURVIVES_SIGNALS))) {
                     add(Verb.CONTINUE_QEMU, serverIndex, i);
                 }
             }
@@ -162,17 +163,17 @@ final class EnabledSteps {
         for (int node = 0; node < world.jvmStates.length; node++) {
             add(Verb.START, node);
             add(Verb.THAW, node);
-            add(Verb.MEND, node);
+            add(Verb.RECONNECT, node);
         }
         for (int call = 0; call < world.fenceAgentCalls.size(); call++) {
-            add(Verb.AGENT, call, 0);
-            add(Verb.AGENT, call, 1);
+            add(Verb.COMPLETE_FENCE_CALL, call, 0);
+            add(Verb.COMPLETE_FENCE_CALL, call, 1);
         }
         if (world.disarmPeriod.isPresent()) {
             add(Verb.ARM);
         }
-        if (!world.config.isEnabled(Rule.FRESH_GRANTS)) {
-            add(Verb.CATCH_UP);
+        if (!world.config.isEnabled(Rule.GRANT_FROM_CURRENT_STATE)) {
+            add(Verb.REFRESH_GRANT_CACHE);
         }
         if (world.config.hasPairs()) {
             steps.addAll(EnabledPairSteps.normalSteps(world));
@@ -217,7 +218,7 @@ final class EnabledSteps {
     private void addFaults() {
         for (var envelope : world.network) {
             if (world.isDeliverable(envelope)) {
-                add(Verb.DOUBLE, envelope.id());
+                add(Verb.DUPLICATE_MESSAGE, envelope.id());
                 if (envelope.message() instanceof Message.ToVm
                         || envelope.message() instanceof Message.ToServer) {
                     for (var outcome :
@@ -251,11 +252,11 @@ final class EnabledSteps {
             add(Verb.CRASH, node);
             add(Verb.FREEZE, node);
             for (int direction = 1; direction <= 3 && node > 0; direction++) {
-                add(Verb.CUT, node, direction);
+                add(Verb.DISCONNECT, node, direction);
             }
             // Try only dangerous drift: a slow clock on a server, which holds a lease, and a fast
             // clock on node 0, which waits for that lease to expire.
-            add(Verb.SLIP, node, node == 0 ? 1 : -1);
+            add(Verb.DRIFT_CLOCK, node, node == 0 ? 1 : -1);
         }
         for (var server : world.servers) {
             addServerFaults(server);
@@ -266,33 +267,33 @@ final class EnabledSteps {
         if (world.config.hasPairs()) {
             steps.addAll(EnabledPairSteps.faults(world));
         }
-        if (!world.config.isEnabled(Rule.HONEST_AGENT)) {
+        if (!world.config.isEnabled(Rule.RELIABLE_FENCE_AGENT)) {
             for (int call = 0; call < world.fenceAgentCalls.size(); call++) {
-                add(Verb.AGENT, call, 2);
+                add(Verb.COMPLETE_FENCE_CALL, call, 2);
             }
         }
     }
 
     private void addServerFaults(ServerModel server) {
         int serverIndex = server.index;
-        add(Verb.MISS, serverIndex, 0, 0);
-        add(Verb.MISS, serverIndex, 0, AppendOutcome.DELAYED.ordinal());
+        add(Verb.REPORT_UNREACHABLE, serverIndex, 0, 0);
+        add(Verb.REPORT_UNREACHABLE, serverIndex, 0, AppendOutcome.DELAYED.ordinal());
         add(Verb.POWER_OFF, serverIndex);
         add(Verb.LEAVE, serverIndex);
         if (world.config.hasOperator()) {
-            add(Verb.LEASE_IS, serverIndex, 0);
-            add(Verb.LEASE_IS, serverIndex, 1);
+            add(Verb.SET_LEASE_DURATION, serverIndex, 0);
+            add(Verb.SET_LEASE_DURATION, serverIndex, 1);
         }
         if (world.config.allowsMaintenance()) {
-            add(Verb.MAINTAIN, serverIndex);
-            add(Verb.MEMORY_IS, serverIndex, Health.FAILED.ordinal());
+            add(Verb.ENTER_MAINTENANCE, serverIndex);
+            add(Verb.REPORT_MEMORY_HEALTH, serverIndex, Health.FAILED.ordinal());
         }
         for (int workIndex = 0; workIndex < server.pendingWork.size(); workIndex++) {
             if (!(server.pendingWork.get(workIndex) instanceof PendingWork.Notify)) {
-                add(Verb.WORK, serverIndex, workIndex, 1);
+                add(Verb.COMPLETE_OPERATION, serverIndex, workIndex, 1);
             }
             if (server.pendingWork.get(workIndex).canFailPartially()) {
-                add(Verb.WORK, serverIndex, workIndex, 2);
+                add(Verb.COMPLETE_OPERATION, serverIndex, workIndex, 2);
             }
         }
         int replicaCount = server.hypervisor.qemus.size();
@@ -302,12 +303,12 @@ final class EnabledSteps {
         for (int i = 0; i < replicaCount; i++) {
             add(Verb.STOP_QEMU, serverIndex, i);
             add(Verb.KILL_QEMU, serverIndex, i);
-            add(Verb.STOP_LEASH, serverIndex, i);
-            if (!world.config.isEnabled(Rule.LEASH)) {
-                add(Verb.KILL_LEASH, serverIndex, i);
+            add(Verb.STOP_WATCHDOG, serverIndex, i);
+            if (!world.config.isEnabled(Rule.WATCHDOG)) {
+                add(Verb.KILL_WATCHDOG, serverIndex, i);
             }
             add(Verb.PANIC, serverIndex, i);
-            add(Verb.DISK_FAILS, serverIndex, i);
+            add(Verb.FAIL_DISK, serverIndex, i);
         }
     }
 }

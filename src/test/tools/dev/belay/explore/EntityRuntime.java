@@ -86,12 +86,12 @@ final class EntityRuntime {
     }
 
     /**
-     * If {@link Rule#LEASE_PROOF_OF_A_PAIR} is disabled, treats mere lease expiry as a confirmation
-     * that the server has terminated all its VMs.
+     * If {@link Rule#NO_LEASE_PROOF_IN_LOCKSTEP} is disabled, treats mere lease expiry as a
+     * confirmation that the server has terminated all its VMs.
      */
     private VmInput adjustFencingProof(VmInput input) {
         return input instanceof VmInput.FenceProved(var server, var incarnation, var proof)
-                        && !config.isEnabled(Rule.LEASE_PROOF_OF_A_PAIR)
+                        && !config.isEnabled(Rule.NO_LEASE_PROOF_IN_LOCKSTEP)
                 ? new VmInput.FenceProved(
                         server,
                         incarnation,
@@ -109,7 +109,7 @@ final class EntityRuntime {
             actions.forEach(action -> execute(entity, action));
             return;
         }
-        boolean actsBeforeCommit = !config.isEnabled(Rule.STORE_FIRST);
+        boolean actsBeforeCommit = !config.isEnabled(Rule.COMMIT_BEFORE_ACTIONS);
         if (actsBeforeCommit) {
             actions.forEach(action -> execute(entity, action));
         }
@@ -164,7 +164,7 @@ final class EntityRuntime {
     private void executeUnsafeActions(EntityInstance entity, Object event) {
         switch (event) {
             case VmEvent.SoloGranted(_, var winner, var loser, _)
-                    when !config.isEnabled(Rule.ONE_GOES_ON) ->
+                    when !config.isEnabled(Rule.SINGLE_WINNER) ->
                     execute(entity, new VmAction.GoSolo(loser, winner));
             case VmEvent.PairAborted(_, var primary, var secondary, _, _)
                     when !config.isEnabled(Rule.LOCKSTEP_BEFORE_PROMOTION) ->
@@ -264,7 +264,7 @@ final class EntityRuntime {
             return false;
         }
         world.unreachableSince[entity.entityId.index()] = -1;
-        if (config.isEnabled(Rule.HEARD_ENDS_DOUBT)) {
+        if (config.isEnabled(Rule.RESPONSE_CLEARS_SUSPICION)) {
             deliver(
                     entity,
                     new ServerInput.Responded(suspect.server().incarnation()),
@@ -293,7 +293,9 @@ final class EntityRuntime {
             return;
         }
         long suspicionId =
-                config.isEnabled(Rule.DOUBTS_HAVE_NUMBERS) ? timerSuspicionId : state.suspicionId();
+                config.isEnabled(Rule.SEPARATE_WAIT_PER_SUSPICION)
+                        ? timerSuspicionId
+                        : state.suspicionId();
         reportLoss(
                 entity,
                 state.live(),
@@ -349,7 +351,7 @@ final class EntityRuntime {
             }
         }
         boolean mustSuspendFencing = lostCount >= 2 && lostCount * 2 > serverCount;
-        int reportedLostCount = config.isEnabled(Rule.FREEZE) ? lostCount : 1;
+        int reportedLostCount = config.isEnabled(Rule.NO_MASS_FENCING) ? lostCount : 1;
         var incarnation = live.server().incarnation();
         boolean wasLive = ServerState.live(world.journal.server(server)).isPresent();
         handler.accept(
@@ -404,7 +406,7 @@ final class EntityRuntime {
                             server,
                             new ServerInput.QueryIncarnationStatus(name, incarnation));
             case VmAction.AwaitSync(var secondary, var primary)
-                    when !config.isEnabled(Rule.SEEN_AT_BOTH) ->
+                    when !config.isEnabled(Rule.SECONDARY_VERIFIES_LOCKSTEP) ->
                     world.send(
                             entity.node,
                             new Message.ToVm(vm, new VmInput.SyncConfirmed(primary, secondary)));
@@ -485,7 +487,7 @@ final class EntityRuntime {
     private void awaitLeaseExpiry(EntityInstance entity, ServerAction.AwaitLeaseExpiry leaseWait) {
         int clock = world.clocks[entity.node];
         int waitStart =
-                config.isEnabled(Rule.WAIT_FROM_THE_COMMIT)
+                config.isEnabled(Rule.COMMIT_SUSPICION_BEFORE_WAIT)
                                 || world.unreachableSince[entity.entityId.index()] < 0
                         ? clock
                         : world.unreachableSince[entity.entityId.index()];
@@ -500,11 +502,11 @@ final class EntityRuntime {
     }
 
     private int leaseWaitTicks(EntityInstance entity, ServerAction.AwaitLeaseExpiry leaseWait) {
-        if (!config.isEnabled(Rule.WAIT_FOR_THE_LEASE)) {
+        if (!config.isEnabled(Rule.WAIT_FOR_LEASE_EXPIRY)) {
             return 0;
         }
         var wait =
-                config.isEnabled(Rule.TERMS_OF_THE_SERVER)
+                config.isEnabled(Rule.USE_FENCED_SERVER_LEASE_DURATION)
                         ? leaseWait.duration().orElseThrow()
                         : world.leaseTerms(entity.node).expiryWait();
         return (int) wait.toSeconds();

@@ -70,21 +70,21 @@ final class FairScheduler {
                 takeStep(Verb.RESUME, node - 1);
                 for (int i = 0; i < world.servers[node - 1].hypervisor.qemus.size(); i++) {
                     takeStep(Verb.CONTINUE_QEMU, node - 1, i);
-                    takeStep(Verb.CONTINUE_LEASH, node - 1, i);
+                    takeStep(Verb.CONTINUE_WATCHDOG, node - 1, i);
                 }
             }
             if (node > 0 && isQuarantined(node - 1)) {
-                takeStep(Verb.RELEASE, node - 1);
+                takeStep(Verb.END_QUARANTINE, node - 1);
             }
             if (node > 0 && world.maintenance(node - 1).isPresent()) {
-                takeStep(Verb.ACTIVATE, node - 1);
+                takeStep(Verb.EXIT_MAINTENANCE, node - 1);
             }
             if (node > 0 && world.memoryHealth(node - 1) != Health.HEALTHY) {
-                takeStep(Verb.MEMORY_IS, node - 1, Health.HEALTHY.ordinal());
+                takeStep(Verb.REPORT_MEMORY_HEALTH, node - 1, Health.HEALTHY.ordinal());
             }
-            takeStep(Verb.MEND, node);
+            takeStep(Verb.RECONNECT, node);
             for (var link : List.copyOf(world.cutLinks)) {
-                takeStep(Verb.MEND_WIRE, link.first(), link.second());
+                takeStep(Verb.RESTORE_LINK, link.first(), link.second());
             }
             takeStep(Verb.THAW, node);
             if (world.jvmStates[node] == JvmState.DOWN) {
@@ -155,12 +155,12 @@ final class FairScheduler {
 
     void runRound() {
         recoverEntities();
-        takeStep(Verb.LOOK);
-        takeStep(Verb.CATCH_UP);
+        takeStep(Verb.REFRESH_VIEW);
+        takeStep(Verb.REFRESH_GRANT_CACHE);
         for (var server : world.servers) {
             takeStep(Verb.RENEW, server.index);
             if (world.now % 2 == 0) {
-                takeStep(Verb.ASK, server.index);
+                takeStep(Verb.REQUEST_JOIN, server.index);
             }
         }
         if (world.now % 2 == 0) {
@@ -210,7 +210,7 @@ final class FairScheduler {
             unreachableTicks[server.index] = isReachable ? 0 : unreachableTicks[server.index] + 1;
             var state = world.journal.server(server.index);
             if (isReachable && state instanceof ServerState.Suspect) {
-                takeStep(Verb.HEAR, server.index, 0);
+                takeStep(Verb.REPORT_REACHABLE, server.index, 0);
             }
             int timeoutTicks =
                     hasOnlyNodeProcessCrashed(server)
@@ -218,7 +218,7 @@ final class FairScheduler {
                             : detectionTicks;
             if (unreachableTicks[server.index] >= timeoutTicks
                     && ServerState.live(state).isPresent()) {
-                takeStep(Verb.MISS, server.index, 0);
+                takeStep(Verb.REPORT_UNREACHABLE, server.index, 0);
             }
         }
     }
@@ -234,10 +234,10 @@ final class FairScheduler {
     private void stepPairs() {
         for (var server : world.servers) {
             for (int vm = 0; vm < world.config.vms().size(); vm++) {
-                takeStep(Verb.LISTEN, server.index, vm);
+                takeStep(Verb.CHECK_HEARTBEAT, server.index, vm);
             }
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
-                takeStep(Verb.NOTICE, server.index, i);
+                takeStep(Verb.CHECK_REPLICATION, server.index, i);
                 takeStep(Verb.WRITE, server.index, i, 1);
             }
         }
@@ -254,7 +254,7 @@ final class FairScheduler {
                     case LIES -> 2;
                 };
         for (int call = world.fenceAgentCalls.size() - 1; call >= 0; call--) {
-            takeStep(Verb.AGENT, call, outcome);
+            takeStep(Verb.COMPLETE_FENCE_CALL, call, outcome);
         }
     }
 
@@ -269,7 +269,7 @@ final class FairScheduler {
                 progressed |= detectLockstep(server);
                 while (world.isRunning(server.nodeIndex())
                         && server.pendingWork.size() > workIndex) {
-                    if (takeStep(Verb.WORK, server.index, workIndex, 0)) {
+                    if (takeStep(Verb.COMPLETE_OPERATION, server.index, workIndex, 0)) {
                         progressed = true;
                     } else {
                         workIndex++;
@@ -295,7 +295,7 @@ final class FairScheduler {
         for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
             detected |=
                     server.hypervisor.qemus.get(i).role() instanceof QemuRole.UnconfirmedSecondary
-                            && takeStep(Verb.NOTICE, server.index, i);
+                            && takeStep(Verb.CHECK_REPLICATION, server.index, i);
         }
         return detected;
     }
@@ -317,7 +317,7 @@ final class FairScheduler {
                 if (entity == null || entity.timers.size() <= timer) {
                     break;
                 }
-                if (takeStep(Verb.TIMER, entityIndex, 0, timer)) {
+                if (takeStep(Verb.FIRE_TIMER, entityIndex, 0, timer)) {
                     timer--;
                 }
             }

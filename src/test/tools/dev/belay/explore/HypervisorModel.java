@@ -73,17 +73,17 @@ final class HypervisorModel {
     boolean isOutputOpen(World world, QemuModel qemu) {
         return !qemu.outputBlocked()
                 && (qemu.outputOpenUntil() > server.clock(world)
-                        || !server.config.isEnabled(Rule.GATE)
+                        || !server.config.isEnabled(Rule.PACKET_FILTER)
                         || ignoresLease(qemu));
     }
 
     private boolean ignoresLease(QemuModel qemu) {
         return qemu.role().isLockstepConfirmed()
-                && !server.config.isEnabled(Rule.LEASH_IN_LOCKSTEP);
+                && !server.config.isEnabled(Rule.ENFORCE_LEASE_IN_LOCKSTEP);
     }
 
     void extendDeadlines(World world, Incarnation incarnation, int deadline) {
-        boolean extendsAll = !server.config.isEnabled(Rule.LEASH_BY_INCARNATION);
+        boolean extendsAll = !server.config.isEnabled(Rule.WATCHDOG_PER_INCARNATION);
         for (var qemu : List.copyOf(this.qemus)) {
             if (extendsAll || qemu.runRight().incarnation().equals(incarnation)) {
                 if (qemu.paused() && deadline <= server.clock(world)) {
@@ -109,7 +109,7 @@ final class HypervisorModel {
      * process is down.
      */
     void fireWatchdogs(World world) {
-        if (!server.config.isEnabled(Rule.LEASH)) {
+        if (!server.config.isEnabled(Rule.WATCHDOG)) {
             return;
         }
         for (var qemu : List.copyOf(qemus)) {
@@ -168,7 +168,7 @@ final class HypervisorModel {
                 }
                 server.onReplicaInput(
                         world,
-                        succeeded || !server.config.isEnabled(Rule.END_BEFORE_GONE)
+                        succeeded || !server.config.isEnabled(Rule.VERIFY_TERMINATION)
                                 ? new ReplicaInput.StopCompleted(runRight)
                                 : new ReplicaInput.StopFailed(
                                         runRight, "the process did not exit"));
@@ -197,7 +197,7 @@ final class HypervisorModel {
     }
 
     private void flushBufferedOutput(World world, RunRight upTo) {
-        if (server.config.isEnabled(Rule.SILENT_END)) {
+        if (server.config.isEnabled(Rule.BLOCK_OUTPUT_BEFORE_TERMINATION)) {
             return;
         }
         for (var qemu : qemus) {
@@ -239,7 +239,7 @@ final class HypervisorModel {
                         || role instanceof QemuRole.MigratedToLender;
         update(qemu.withOutputBlocked(blocksOutput));
         if (role instanceof QemuRole.Borrowing
-                && !server.config.isEnabled(Rule.OWN_DISK_STAYS_OUT)) {
+                && !server.config.isEnabled(Rule.OUTDATED_DISK_STAYS_UNUSED)) {
             update(qemu.withRole(QemuRole.ALONE));
             return QemuRole.ALONE;
         }
@@ -307,7 +307,7 @@ final class HypervisorModel {
                         server.index,
                         server.config.vmIndex(runRight.vm()),
                         history,
-                        server.config.isEnabled(Rule.OVERLAYS_ARE_DISK));
+                        server.config.isEnabled(Rule.KEEP_UNMERGED_OVERLAYS));
         if (ready) {
             new PairModel(world, server).checkNoAcknowledgedWriteLost(runRight, "starts");
         }

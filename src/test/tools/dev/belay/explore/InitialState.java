@@ -6,30 +6,33 @@ import dev.belay.explore.Step.Verb;
 import java.util.List;
 
 /**
- * The states from which the model checker's exhaustive search can start. The names are the values
+ * The states from which the model checker's exhaustive search can start. The labels are the values
  * of {@code --from}.
  */
 enum InitialState {
     /** Every VM is running. Lockstep VMs have a synced secondary. */
-    RUNNING("that is running"),
+    RUNNING("RUNNING", "that is running"),
     /** A secondary has been assigned, but its sync has not started. */
-    RAISING("that is about to sync"),
+    ABOUT_TO_SYNC("RAISING", "that is about to sync"),
     /**
      * The link between the primary and the secondary is cut. Each has blocked its network output
      * and has asked to continue alone.
      */
-    PARTED("whose primary and secondary are disconnected"),
+    PAIR_DISCONNECTED("PARTED", "whose primary and secondary are disconnected"),
     /** The VM's server is being evacuated, and a migration target has been assigned. */
-    MIGRATING("that is about to be migrated");
+    MIGRATING("MIGRATING", "that is about to be migrated");
 
-    static final List<InitialState> PAIR_STATES = List.of(RUNNING, RAISING, PARTED);
+    static final List<InitialState> PAIR_STATES =
+            List.of(RUNNING, ABOUT_TO_SYNC, PAIR_DISCONNECTED);
 
     /** Enough scheduler rounds to reach the {@link #MIGRATING} state. */
     private static final int MAX_ROUNDS = 12;
 
+    private final String label;
     private final String description;
 
-    InitialState(String description) {
+    InitialState(String label, String description) {
+        this.label = label;
         this.description = description;
     }
 
@@ -37,10 +40,15 @@ enum InitialState {
         return description;
     }
 
+    @Override
+    public String toString() {
+        return label;
+    }
+
     private static void beginMigration(World world, FairScheduler scheduler) {
         var runRight = RunRights.current(world.journal.vm(0)).orElseThrow();
         scheduler.stepFilter = _ -> !(world.journal.vm(0) instanceof VmState.Syncing);
-        scheduler.takeStep(Verb.MAINTAIN, world.config.serverIndex(runRight.server()));
+        scheduler.takeStep(Verb.ENTER_MAINTENANCE, world.config.serverIndex(runRight.server()));
         for (int round = 0; round < MAX_ROUNDS; round++) {
             scheduler.runRound();
         }
@@ -48,17 +56,17 @@ enum InitialState {
 
     void setUp(World world, Stepper stepper) {
         var scheduler = new FairScheduler(world, stepper);
-        if (this == RAISING) {
+        if (this == ABOUT_TO_SYNC) {
             scheduler.stepFilter = _ -> !(world.journal.vm(0) instanceof VmState.Syncing);
         }
         scheduler.startCluster();
         if (this == MIGRATING) {
             beginMigration(world, scheduler);
         }
-        if (this == PARTED) {
-            scheduler.takeStep(Verb.CUT_WIRE, 0, 1);
+        if (this == PAIR_DISCONNECTED) {
+            scheduler.takeStep(Verb.CUT_LINK, 0, 1);
             for (int server = 0; server < 2; server++) {
-                scheduler.takeStep(Verb.NOTICE, server, 0);
+                scheduler.takeStep(Verb.CHECK_REPLICATION, server, 0);
             }
         }
     }

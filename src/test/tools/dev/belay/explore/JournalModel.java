@@ -87,8 +87,8 @@ final class JournalModel {
     }
 
     /**
-     * Returns the VM's state as its entity sees it. If a rule such as {@link Rule#WINNERS_LEG_ONLY}
-     * is disabled, some stale disk copies are marked as up to date.
+     * Returns the VM's state as its entity sees it. If a rule such as {@link
+     * Rule#MARK_LOSER_DISK_OUTDATED} is disabled, some stale disk copies are marked as up to date.
      */
     VmState stateSeenByEntity(int vm, VmState state) {
         var staleServers = falselyUpToDate.get(vm);
@@ -100,8 +100,8 @@ final class JournalModel {
     private void trackStaleCopies(int vm, VmState before, VmEvent event) {
         var rule =
                 event instanceof VmEvent.SoloGranted
-                        ? Rule.WINNERS_LEG_ONLY
-                        : Rule.ONE_LEG_AFTER_A_START;
+                        ? Rule.MARK_LOSER_DISK_OUTDATED
+                        : Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART;
         if (!(vms[vm] instanceof VmState.Present presentAfter)
                 || !(before instanceof VmState.Present presentBefore)) {
             falselyUpToDate.set(vm, Set.of());
@@ -141,7 +141,8 @@ final class JournalModel {
     /** Returns whether this incarnation may renew its lease and be assigned VMs. */
     boolean mayGrant(int server, Incarnation incarnation) {
         return isCurrent(server, incarnation)
-                && !(isSuspect(server, incarnation) && config.isEnabled(Rule.DOUBT_REFUSES));
+                && !(isSuspect(server, incarnation)
+                        && config.isEnabled(Rule.NO_LEASES_OR_VMS_FOR_SUSPECTS));
     }
 
     /** Returns each server's latest incarnation, or {@code NONE} if it is fenced. */
@@ -156,7 +157,8 @@ final class JournalModel {
     }
 
     private boolean areGuardsSatisfied(Object event) {
-        if (!(event instanceof GuardedEvent guarded) || !config.isEnabled(Rule.GUARDS)) {
+        if (!(event instanceof GuardedEvent guarded)
+                || !config.isEnabled(Rule.JOURNAL_CHECKS_PRECONDITIONS)) {
             return true;
         }
         for (var guard : guarded.guards()) {
@@ -186,7 +188,7 @@ final class JournalModel {
      * @throws InvariantViolationException if a stored event violates an invariant
      */
     @Nullable String append(EntityId entityId, int expectedSeq, List<Object> events) {
-        if (expectedSeq != sequenceNr(entityId) && config.isEnabled(Rule.TEST_AND_SET)) {
+        if (expectedSeq != sequenceNr(entityId) && config.isEnabled(Rule.UNIQUE_SEQUENCE_NUMBERS)) {
             return "sequence number conflict";
         }
         for (var event : events) {

@@ -46,7 +46,9 @@ final class MirrorModel {
     /** Throws if the guest's write would reach a disk that another running guest also uses. */
     void checkForSecondWriter(QemuModel qemu) {
         var mirrorServer =
-                world.config.isEnabled(Rule.LOCKED_OUT) ? null : reachableMirrorServer(qemu);
+                world.config.isEnabled(Rule.BLOCK_LOSER_WRITES)
+                        ? null
+                        : reachableMirrorServer(qemu);
         if (mirrorServer == null) {
             return;
         }
@@ -66,7 +68,7 @@ final class MirrorModel {
             return false;
         }
         if (!canReachMirror(qemu)) {
-            return !world.config.isEnabled(Rule.HELD_FOR_THE_SECOND);
+            return !world.config.isEnabled(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS);
         }
         if (qemu.role() instanceof QemuRole.Borrowing) {
             return true;

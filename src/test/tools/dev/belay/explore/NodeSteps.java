@@ -34,12 +34,12 @@ final class NodeSteps {
                 world.servers[node].powerOn();
                 yield true;
             }
-            case CUT -> {
+            case DISCONNECT -> {
                 world.outboundCut[node] |= (step.b() & 1) != 0;
                 world.inboundCut[node] |= (step.b() & 2) != 0;
                 yield true;
             }
-            case MEND -> {
+            case RECONNECT -> {
                 boolean wasCut =
                         world.isDisconnected(node)
                                 || world.partitions[node] != World.MAIN_PARTITION;
@@ -48,7 +48,7 @@ final class NodeSteps {
                 world.inboundCut[node] = false;
                 yield wasCut;
             }
-            case ISLAND -> {
+            case PARTITION -> {
                 int before = world.partitions[node];
                 world.partitions[node] =
                         step.b() == 1
@@ -56,7 +56,7 @@ final class NodeSteps {
                                 : World.ISOLATED_PARTITION;
                 yield before != world.partitions[node];
             }
-            case SLIP -> driftClock(node, step.b());
+            case DRIFT_CLOCK -> driftClock(node, step.b());
             default -> throw new IllegalArgumentException(step.toString());
         };
     }
@@ -132,23 +132,23 @@ final class NodeSteps {
                             qemus,
                             step.b(),
                             qemu,
-                            qemu.afterSigcont(world.config.isEnabled(Rule.STAYS_PAUSED)));
-            case STOP_LEASH ->
+                            qemu.afterSigcont(
+                                    world.config.isEnabled(Rule.WATCHDOG_PAUSE_SURVIVES_SIGNALS)));
+            case STOP_WATCHDOG ->
                     replace(
                             qemus,
                             step.b(),
                             qemu,
                             qemu.withWatchdog(QemuModel.WatchdogState.STOPPED));
-            case CONTINUE_LEASH ->
+            case CONTINUE_WATCHDOG ->
                     replace(
                             qemus,
                             step.b(),
                             qemu,
                             qemu.withWatchdog(QemuModel.WatchdogState.RUNNING));
-            case KILL_LEASH -> {
-                // The watchdog ("leash") is QEMU's parent. If the watchdog dies, the kernel kills
-                // QEMU.
-                if (world.config.isEnabled(Rule.LEASH)) {
+            case KILL_WATCHDOG -> {
+                // The watchdog is QEMU's parent. If the watchdog dies, the kernel kills QEMU.
+                if (world.config.isEnabled(Rule.WATCHDOG)) {
                     server.hypervisor.kill(world, qemu, VmInput.Cause.DIED);
                 } else {
                     qemus.set(step.b(), qemu.withWatchdog(QemuModel.WatchdogState.KILLED));
@@ -159,7 +159,7 @@ final class NodeSteps {
                 server.hypervisor.kill(world, qemu, VmInput.Cause.DIED);
                 yield true;
             }
-            case POWERS_OFF -> {
+            case POWER_OFF_GUEST -> {
                 // Lockstep replicas power off together, so only the primary reports it.
                 if (qemu.role().isPrimary()) {
                     entityRuntime.onGuestPoweredOff(server, qemu);
@@ -168,8 +168,8 @@ final class NodeSteps {
                 }
                 yield !qemu.role().isSecondary();
             }
-            case PANIC, DISK_FAILS -> {
-                entityRuntime.reportProblem(server, qemu, step.verb() == Step.Verb.DISK_FAILS);
+            case PANIC, FAIL_DISK -> {
+                entityRuntime.reportProblem(server, qemu, step.verb() == Step.Verb.FAIL_DISK);
                 yield true;
             }
             default -> throw new IllegalArgumentException(step.toString());

@@ -80,7 +80,7 @@ final class PairModel {
             case QemuRole.UnconfirmedPrimary _, QemuRole.Primary _ ->
                     !qemu.isStopped()
                             && (isReplicating(qemu)
-                                    || !world.config.isEnabled(Rule.HELD_FOR_THE_SECOND));
+                                    || !world.config.isEnabled(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS));
             // Losing a mirror blocks only disk writes. The guest keeps running.
             case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.Borrowing _ ->
                     !qemu.isStopped();
@@ -117,7 +117,7 @@ final class PairModel {
             new MirrorModel(world, localServer).checkForSecondWriter(qemu);
         } else if (isConnected(qemu)) {
             world.diskCopies.writeThrough(localServer.index, peerServer(qemu).index, vm);
-        } else if (role.isPrimary() && !world.config.isEnabled(Rule.LOCKED_OUT)) {
+        } else if (role.isPrimary() && !world.config.isEnabled(Rule.BLOCK_LOSER_WRITES)) {
             checkForSecondWriter(qemu, role.peer().orElseThrow());
         }
     }
@@ -341,7 +341,7 @@ final class PairModel {
         }
         var secondaryServer = serverOf(work.secondary());
         int vm = world.config.vmIndex(work.runRight().vm());
-        if (world.config.hasPairs() && world.config.isEnabled(Rule.LEG_IN_AFTER_SYNC)) {
+        if (world.config.hasPairs() && world.config.isEnabled(Rule.DISK_SYNC_BEFORE_LOCKSTEP)) {
             world.diskCopies.sync(localServer.index, secondaryServer.index, vm);
         }
         updateQemu(qemu.withRole(work.roleAfterCopy()));
@@ -453,11 +453,11 @@ final class PairModel {
 
     /**
      * Switches the guest to its mirror without waiting for the journal, if {@link
-     * Rule#OWN_DISK_OUTDATED_FIRST} is disabled.
+     * Rule#MARK_FAILED_DISK_OUTDATED_FIRST} is disabled.
      */
     void onDiskFailure(QemuModel qemu) {
         if (qemu.role() instanceof QemuRole.Mirrored
-                && !world.config.isEnabled(Rule.OWN_DISK_OUTDATED_FIRST)) {
+                && !world.config.isEnabled(Rule.MARK_FAILED_DISK_OUTDATED_FIRST)) {
             borrow(qemu);
         }
     }
@@ -567,7 +567,8 @@ final class PairModel {
      * meantime, so the peer is treated as lost.
      */
     void onResumed(QemuModel qemu) {
-        if (qemu.role().isLockstepConfirmed() && world.config.isEnabled(Rule.WAKES_MUTE)) {
+        if (qemu.role().isLockstepConfirmed()
+                && world.config.isEnabled(Rule.BLOCK_OUTPUT_BEFORE_RESUME)) {
             onPeerLost(qemu.runRight(), qemu.role().peer().orElseThrow());
         }
     }
@@ -580,7 +581,7 @@ final class PairModel {
         var qemu = localServer.hypervisor.find(runRight);
         if (qemu != null
                 && qemu.role().isLockstepConfirmed()
-                && world.config.isEnabled(Rule.HELD_FOR_THE_SECOND)) {
+                && world.config.isEnabled(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS)) {
             updateQemu(qemu.withOutputBlocked(true));
         }
         if (qemu != null && qemu.role() instanceof QemuRole.Mirrored(var secondary, _)) {

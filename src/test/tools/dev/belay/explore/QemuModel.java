@@ -35,7 +35,8 @@ record QemuModel(
         RUNNING,
         STOPPED,
         /**
-         * The watchdog is dead but QEMU survived. This requires {@link Rule#LEASH} to be disabled.
+         * The watchdog is dead but QEMU survived. This requires {@link Rule#WATCHDOG} to be
+         * disabled.
          */
         KILLED
     }

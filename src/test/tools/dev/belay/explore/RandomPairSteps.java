@@ -21,16 +21,16 @@ final class RandomPairSteps {
         if (roll < 30) {
             return replicaStep(Verb.WRITE, random.nextInt(4) > 0 ? 1 : 0);
         } else if (roll < 45) {
-            return replicaStep(Verb.NOTICE, 0);
+            return replicaStep(Verb.CHECK_REPLICATION, 0);
         } else if (roll < 60) {
             return Optional.of(
                     Step.of(
-                            Verb.LISTEN,
+                            Verb.CHECK_HEARTBEAT,
                             random.nextInt(world.servers.length),
                             random.nextInt(world.config.vms().size()),
                             heartbeatFault(random.nextInt(4))));
         } else if (roll < 75) {
-            return linkStep(Verb.MEND_WIRE);
+            return linkStep(Verb.RESTORE_LINK);
         }
         return random.nextInt(faultRarity) == 0 ? randomFault() : Optional.empty();
     }
@@ -54,13 +54,13 @@ final class RandomPairSteps {
         if (world.servers.length > 2 && random.nextInt(4) == 0) {
             return Optional.of(
                     Step.of(
-                            Verb.ISLAND,
+                            Verb.PARTITION,
                             1 + random.nextInt(world.servers.length),
                             random.nextInt(3) == 0 ? 1 : 0));
         }
         return switch (random.nextInt(6)) {
-            case 0, 1 -> linkStep(Verb.CUT_WIRE);
-            case 2 -> replicaStep(Verb.NOTICE, 1);
+            case 0, 1 -> linkStep(Verb.CUT_LINK);
+            case 2 -> replicaStep(Verb.CHECK_REPLICATION, 1);
             case 3 -> replicaStep(Verb.KILL_QEMU, 0);
             case 4 -> replicaStep(Verb.STOP_QEMU, 0);
             default -> randomRequest();

@@ -152,7 +152,7 @@ final class RandomWalk {
                 }
                 yield true;
             }
-            case WORK -> {
+            case COMPLETE_OPERATION -> {
                 var pendingWork = world.servers[step.a()].pendingWork;
                 if (pendingWork.size() <= step.b()) {
                     yield false;
@@ -164,13 +164,13 @@ final class RandomWalk {
                 if (!(work instanceof PendingWork.Notify)
                         && random.nextInt(10 * faultRarity) == 0) {
                     int outcome = work.canFailPartially() && random.nextBoolean() ? 2 : 1;
-                    stepper.take(Step.of(Verb.WORK, step.a(), step.b(), outcome));
+                    stepper.take(Step.of(Verb.COMPLETE_OPERATION, step.a(), step.b(), outcome));
                     yield false;
                 }
                 yield random.nextInt(4 + faultRarity) > 0;
             }
             case STOP -> random.nextInt(8) == 0;
-            case CATCH_UP -> random.nextInt(30) == 0;
+            case REFRESH_GRANT_CACHE -> random.nextInt(30) == 0;
             default -> random.nextInt(2 + 2 * faultRarity) > 0;
         };
     }
@@ -224,11 +224,11 @@ final class RandomWalk {
         } else if (roll < 740) {
             return stepOf(Verb.TICK);
         } else if (roll < 780) {
-            return stepOf(Verb.ASK, random.nextInt(serverCount()));
+            return stepOf(Verb.REQUEST_JOIN, random.nextInt(serverCount()));
         } else if (roll < 830) {
             return timerStep();
         } else if (roll < 860) {
-            return stepOf(Verb.LOOK);
+            return stepOf(Verb.REFRESH_VIEW);
         } else if (roll < 920) {
             return repairStep();
         } else if (roll < 930) {
@@ -265,9 +265,9 @@ final class RandomWalk {
         var envelope = world.network.get(index);
         int roll = random.nextInt(20 * faultRarity);
         if (roll == 0) {
-            return stepOf(Verb.LOSE, envelope.id());
+            return stepOf(Verb.DROP_MESSAGE, envelope.id());
         } else if (roll == 1) {
-            return stepOf(Verb.DOUBLE, envelope.id());
+            return stepOf(Verb.DUPLICATE_MESSAGE, envelope.id());
         } else if (roll == 2) {
             return stepOf(
                     Verb.DELIVER,
@@ -288,7 +288,7 @@ final class RandomWalk {
         if (work instanceof PendingWork.Notify || (outcome == 2 && !work.canFailPartially())) {
             outcome = work instanceof PendingWork.Notify ? 0 : 1;
         }
-        return stepOf(Verb.WORK, server.index, index, outcome);
+        return stepOf(Verb.COMPLETE_OPERATION, server.index, index, outcome);
     }
 
     private Optional<Step> timerStep() {
@@ -301,7 +301,7 @@ final class RandomWalk {
         }
         int instance = world.instance(entity.entityId, 0) == entity ? 0 : 1;
         return stepOf(
-                Verb.TIMER,
+                Verb.FIRE_TIMER,
                 world.entityIndex(entity.entityId),
                 instance,
                 random.nextInt(entity.timers.size()));
@@ -312,7 +312,7 @@ final class RandomWalk {
         int server = random.nextInt(serverCount());
         int replicaCount = Math.max(1, world.servers[server].hypervisor.qemus.size());
         return switch (random.nextInt(9)) {
-            case 0 -> stepOf(Verb.MEND, node);
+            case 0 -> stepOf(Verb.RECONNECT, node);
             case 1 -> stepOf(Verb.START, node);
             case 2 -> stepOf(Verb.THAW, node);
             case 3 ->
@@ -323,9 +323,9 @@ final class RandomWalk {
                             server);
             case 4 -> stepOf(Verb.RESUME, server);
             case 5 -> stepOf(Verb.CONTINUE_QEMU, server, random.nextInt(replicaCount));
-            case 6 -> stepOf(Verb.CONTINUE_LEASH, server, random.nextInt(replicaCount));
-            case 7 -> stepOf(random.nextBoolean() ? Verb.RELEASE : Verb.CONFIRM_OFF, server);
-            default -> stepOf(Verb.CATCH_UP);
+            case 6 -> stepOf(Verb.CONTINUE_WATCHDOG, server, random.nextInt(replicaCount));
+            case 7 -> stepOf(random.nextBoolean() ? Verb.END_QUARANTINE : Verb.CONFIRM_OFF, server);
+            default -> stepOf(Verb.REFRESH_GRANT_CACHE);
         };
     }
 
@@ -346,11 +346,12 @@ final class RandomWalk {
     private Step maintenanceStep() {
         int server = random.nextInt(serverCount());
         if (random.nextInt(3) == 0) {
-            return Step.of(Verb.MEMORY_IS, server, random.nextInt(Health.values().length));
+            return Step.of(
+                    Verb.REPORT_MEMORY_HEALTH, server, random.nextInt(Health.values().length));
         }
         return world.maintenance(server).isPresent()
-                ? Step.of(Verb.ACTIVATE, server)
-                : Step.of(Verb.MAINTAIN, server, random.nextInt(4) == 0 ? 1 : 0);
+                ? Step.of(Verb.EXIT_MAINTENANCE, server)
+                : Step.of(Verb.ENTER_MAINTENANCE, server, random.nextInt(4) == 0 ? 1 : 0);
     }
 
     /**
@@ -363,7 +364,8 @@ final class RandomWalk {
         }
         return random.nextInt(6) == 0
                 ? Step.of(Verb.DISARM)
-                : Step.of(Verb.LEASE_IS, random.nextInt(serverCount()), random.nextInt(2));
+                : Step.of(
+                        Verb.SET_LEASE_DURATION, random.nextInt(serverCount()), random.nextInt(2));
     }
 
     private Optional<Step> faultStep() {
@@ -376,19 +378,19 @@ final class RandomWalk {
             case 2 -> stepOf(Verb.FREEZE, node);
             case 3 -> stepOf(Verb.POWER_OFF, server);
             case 4 -> stepOf(Verb.SUSPEND, server);
-            case 5, 6 -> stepOf(Verb.CUT, node, 1 + random.nextInt(3));
+            case 5, 6 -> stepOf(Verb.DISCONNECT, node, 1 + random.nextInt(3));
             case 7 -> stepOf(Verb.STOP_QEMU, server, replica);
             case 8 -> stepOf(Verb.KILL_QEMU, server, replica);
-            case 9, 10 -> stepOf(Verb.STOP_LEASH, server, replica);
-            case 11 -> stepOf(Verb.KILL_LEASH, server, replica);
+            case 9, 10 -> stepOf(Verb.STOP_WATCHDOG, server, replica);
+            case 11 -> stepOf(Verb.KILL_WATCHDOG, server, replica);
             case 12 -> stepOf(Verb.PANIC, server, replica);
-            case 13 -> stepOf(Verb.DISK_FAILS, server, replica);
-            case 14 -> stepOf(Verb.POWERS_OFF, server, replica);
-            case 15, 16 -> stepOf(Verb.SLIP, node, random.nextBoolean() ? 1 : -1);
+            case 13 -> stepOf(Verb.FAIL_DISK, server, replica);
+            case 14 -> stepOf(Verb.POWER_OFF_GUEST, server, replica);
+            case 15, 16 -> stepOf(Verb.DRIFT_CLOCK, node, random.nextBoolean() ? 1 : -1);
             case 17 -> stepOf(Verb.STOP, random.nextInt(world.entityCount()), random.nextInt(2));
             default ->
                     stepOf(
-                            Verb.MISS,
+                            Verb.REPORT_UNREACHABLE,
                             server,
                             random.nextInt(2),
                             random.nextInt(AppendOutcome.values().length));
@@ -399,14 +401,17 @@ final class RandomWalk {
         if (world.fenceAgentCalls.isEmpty()) {
             return Optional.empty();
         }
-        return stepOf(Verb.AGENT, random.nextInt(world.fenceAgentCalls.size()), random.nextInt(3));
+        return stepOf(
+                Verb.COMPLETE_FENCE_CALL,
+                random.nextInt(world.fenceAgentCalls.size()),
+                random.nextInt(3));
     }
 
     /** Returns a step that correctly detects an unreachable server, if there is any. */
     private Optional<Step> failureDetectionStep() {
         for (var server : world.servers) {
             if (!world.isRunning(server.nodeIndex()) || world.isIsolated(server.nodeIndex())) {
-                return stepOf(Verb.MISS, server.index, 0);
+                return stepOf(Verb.REPORT_UNREACHABLE, server.index, 0);
             }
         }
         return Optional.empty();

@@ -1,6 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.model.spec.ProtectionLevel;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Set;
 
@@ -9,148 +10,157 @@ import java.util.Set;
  * is necessary. Each constant's comment describes what happens <em>without</em> the rule. Disabling
  * a rule changes only the model, never the production code.
  *
- * <p>The names appear in saved traces and on the command line. In them, "leash" means watchdog,
- * "leg" means disk copy, "doubt" means suspicion, and "gate" means packet filter.
- *
  * <p>When a pair of replicas splits, the winner continues alone and the loser is killed. A replica
  * vouches for its peer by confirming that both still run in lockstep, which extends the peer's
  * watchdog deadline.
  */
 public enum Rule {
     /** The journal accepts an event with a sequence number that is already used. */
-    TEST_AND_SET("1, 4"),
+    UNIQUE_SEQUENCE_NUMBERS("TEST_AND_SET", "1, 4"),
     /** Actions are sent before their events are committed. */
-    STORE_FIRST("4"),
+    COMMIT_BEFORE_ACTIONS("STORE_FIRST", "4"),
     /** The journal does not check an event's preconditions on other entities. */
-    GUARDS("3"),
+    JOURNAL_CHECKS_PRECONDITIONS("GUARDS", "3"),
     /** A failed start is reported although its process has not been terminated. */
-    CLEAR_FAILED_STARTS("6"),
+    TERMINATE_FAILED_STARTS("CLEAR_FAILED_STARTS", "6"),
     /** A failed termination is reported as successful. */
-    END_BEFORE_GONE("6"),
+    VERIFY_TERMINATION("END_BEFORE_GONE", "6"),
     /** Leases are granted from cached state. */
-    FRESH_GRANTS("8"),
+    GRANT_FROM_CURRENT_STATE("FRESH_GRANTS", "8"),
     /** A lease starts when the grant arrives, instead of when the request was sent. */
-    LEASE_FROM_SENDING("8"),
+    LEASE_STARTS_AT_REQUEST("LEASE_FROM_SENDING", "8"),
     /** The watchdog does nothing at its deadline. */
-    LEASH("9"),
+    WATCHDOG("LEASH", "9"),
     /** A grant extends the watchdog deadlines of all incarnations. */
-    LEASH_BY_INCARNATION("9"),
+    WATCHDOG_PER_INCARNATION("LEASH_BY_INCARNATION", "9"),
     /** A restarted node process gives a full lease to each replica that it finds running. */
-    ADOPTION_EXTENDS_NOTHING("9"),
+    REATTACH_KEEPS_DEADLINE("ADOPTION_EXTENDS_NOTHING", "9"),
     /** The packet filter passes guest output without a grant. */
-    GATE("10"),
+    PACKET_FILTER("GATE", "10"),
     /** A start skips the lease check and sets a new watchdog deadline. */
-    LEASE_BEFORE_START("11"),
+    LEASE_BEFORE_START("LEASE_BEFORE_START", "11"),
     /** The node accepts start commands for any incarnation. */
-    RIGHT_INCARNATION("1, 11"),
+    START_CHECKS_INCARNATION("RIGHT_INCARNATION", "1, 11"),
     /** A lease is treated as expired immediately. */
-    WAIT_FOR_THE_LEASE("13"),
+    WAIT_FOR_LEASE_EXPIRY("WAIT_FOR_THE_LEASE", "13"),
     /** The wait for a lease to expire omits the margin for clock drift. */
-    MARGIN("13"),
+    CLOCK_DRIFT_MARGIN("MARGIN", "13"),
     /** Fencing waits for the deciding node's lease duration, instead of the fenced server's. */
-    TERMS_OF_THE_SERVER("13"),
+    USE_FENCED_SERVER_LEASE_DURATION("TERMS_OF_THE_SERVER", "13"),
     /** The wait for lease expiry starts before the suspicion of a server is committed. */
-    WAIT_FROM_THE_COMMIT("13"),
+    COMMIT_SUSPICION_BEFORE_WAIT("WAIT_FROM_THE_COMMIT", "13"),
     /** The fence agent's reply is trusted before the server is confirmed to be off. */
-    SEEN_OFF("15"),
+    VERIFY_POWER_OFF("SEEN_OFF", "15"),
     /**
      * Time spent waiting during an earlier suspicion of a server counts toward the next suspicion.
      */
-    DOUBTS_HAVE_NUMBERS("13"),
+    SEPARATE_WAIT_PER_SUSPICION("DOUBTS_HAVE_NUMBERS", "13"),
     /** A suspect server is fenced even if it has responded in the meantime. */
-    HEARD_ENDS_DOUBT("13"),
+    RESPONSE_CLEARS_SUSPICION("HEARD_ENDS_DOUBT", "13"),
     /** A signal can resume a process that the watchdog paused, and its output is not blocked. */
-    STAYS_PAUSED("9"),
+    WATCHDOG_PAUSE_SURVIVES_SIGNALS("STAYS_PAUSED", "9"),
     /** A suspect server can still renew its lease and be assigned VMs. */
-    DOUBT_REFUSES("13"),
+    NO_LEASES_OR_VMS_FOR_SUSPECTS("DOUBT_REFUSES", "13"),
     /** Servers are fenced even if most of them became unreachable together. */
-    FREEZE("16"),
+    NO_MASS_FENCING("FREEZE", "16"),
     /** The highest started epoch is lost when the node process exits. */
-    FLOOR_ON_DISK("19"),
+    PERSIST_EPOCH_FLOOR("FLOOR_ON_DISK", "19"),
     /** A node process that restarts forgets that it has cleaned up its incarnation. */
-    CLEAN_ON_DISK("1"),
+    PERSIST_CLEANUP("CLEAN_ON_DISK", "1"),
     /** A node reports its cleanup as complete before it has terminated all replicas. */
-    CLEAN_BEFORE_SUCCESSION("1"),
+    FINISH_CLEANUP_BEFORE_REPORT("CLEAN_BEFORE_SUCCESSION", "1"),
     /** A shared disk is written without its lock. */
-    DISK_LOCK("21"),
+    DISK_LOCK("DISK_LOCK", "21"),
     /**
      * The fence agent may falsely report a server as off. Belay assumes that such reports are true,
      * but cannot enforce it.
      */
-    HONEST_AGENT("15"),
+    RELIABLE_FENCE_AGENT("HONEST_AGENT", "15"),
     /**
      * A primary that loses its secondary continues, or acknowledges unreplicated writes, before the
      * journal allows it.
      */
-    HELD_FOR_THE_SECOND("2", ProtectionLevel.SYSTEM),
+    PRIMARY_WAITS_AFTER_PEER_LOSS("HELD_FOR_THE_SECOND", "2", ProtectionLevel.SYSTEM),
     /**
      * A guest whose local disk fails continues on its mirror before the journal marks the local
      * disk outdated.
      */
-    OWN_DISK_OUTDATED_FIRST("2", ProtectionLevel.COMPONENT),
+    MARK_FAILED_DISK_OUTDATED_FIRST("OWN_DISK_OUTDATED_FIRST", "2", ProtectionLevel.COMPONENT),
     /** A guest returns to its outdated local disk when the node process restarts. */
-    OWN_DISK_STAYS_OUT("2", ProtectionLevel.COMPONENT),
+    OUTDATED_DISK_STAYS_UNUSED("OWN_DISK_STAYS_OUT", "2", ProtectionLevel.COMPONENT),
     /** Lockstep is reported before the secondary's disks are synced. */
-    LEG_IN_AFTER_SYNC("2, 22", ProtectionLevel.SYSTEM),
+    DISK_SYNC_BEFORE_LOCKSTEP("LEG_IN_AFTER_SYNC", "2, 22", ProtectionLevel.SYSTEM),
     /** The VM's entity lets both replicas of a pair continue alone. */
-    ONE_GOES_ON("5", ProtectionLevel.SYSTEM),
+    SINGLE_WINNER("ONE_GOES_ON", "5", ProtectionLevel.SYSTEM),
     /** The loser's disk copy still counts as up to date. */
-    WINNERS_LEG_ONLY("5", ProtectionLevel.SYSTEM),
+    MARK_LOSER_DISK_OUTDATED("WINNERS_LEG_ONLY", "5", ProtectionLevel.SYSTEM),
     /** A replica continues alone without a valid lease, and gets a new watchdog deadline. */
-    LEASE_BEFORE_SOLO("11", ProtectionLevel.SYSTEM),
+    LEASE_BEFORE_SOLO("LEASE_BEFORE_SOLO", "11", ProtectionLevel.SYSTEM),
     /** Lockstep replicas ignore the lease, the watchdog and the packet filter. */
-    LEASH_IN_LOCKSTEP("14, 22", ProtectionLevel.SYSTEM),
+    ENFORCE_LEASE_IN_LOCKSTEP("LEASH_IN_LOCKSTEP", "14, 22", ProtectionLevel.SYSTEM),
     /**
      * Lease expiry is taken as proof that a lockstep replica has stopped, although its peer may
      * vouch for it.
      */
-    LEASE_PROOF_OF_A_PAIR("14", ProtectionLevel.SYSTEM),
+    NO_LEASE_PROOF_IN_LOCKSTEP("LEASE_PROOF_OF_A_PAIR", "14", ProtectionLevel.SYSTEM),
     /** A peer's vouch resumes a replica that the watchdog paused. */
-    WOKEN_BY_THE_QUORUM("14", ProtectionLevel.SYSTEM),
+    RESUME_REQUIRES_LEASE("WOKEN_BY_THE_QUORUM", "14", ProtectionLevel.SYSTEM),
     /** A paused lockstep replica resumes without its output being blocked. */
-    WAKES_MUTE("10", ProtectionLevel.SYSTEM),
+    BLOCK_OUTPUT_BEFORE_RESUME("WAKES_MUTE", "10", ProtectionLevel.SYSTEM),
     /** A secondary's writes are lost if they have not been merged from its overlays. */
-    OVERLAYS_ARE_DISK("18", ProtectionLevel.SYSTEM),
+    KEEP_UNMERGED_OVERLAYS("OVERLAYS_ARE_DISK", "18", ProtectionLevel.SYSTEM),
     /** The loser can still write to the disk of the secondary that took over. */
-    LOCKED_OUT("19", ProtectionLevel.SYSTEM),
+    BLOCK_LOSER_WRITES("LOCKED_OUT", "19", ProtectionLevel.SYSTEM),
     /**
      * After both replicas are lost and the VM restarts on one server, the other server's disk copy
      * still counts as up to date.
      */
-    ONE_LEG_AFTER_A_START("20", ProtectionLevel.SYSTEM),
+    MARK_PEER_DISK_OUTDATED_ON_RESTART("ONE_LEG_AFTER_A_START", "20", ProtectionLevel.SYSTEM),
     /** A secondary takes over although lockstep was never committed. */
-    LOCKSTEP_BEFORE_PROMOTION("22", ProtectionLevel.SYSTEM),
+    LOCKSTEP_BEFORE_PROMOTION("LOCKSTEP_BEFORE_PROMOTION", "22", ProtectionLevel.SYSTEM),
     /** The secondary confirms lockstep without checking. */
-    SEEN_AT_BOTH("22", ProtectionLevel.SYSTEM),
+    SECONDARY_VERIFIES_LOCKSTEP("SEEN_AT_BOTH", "22", ProtectionLevel.SYSTEM),
     /** A primary releases IPv6 traffic, which COLO does not buffer. */
-    ONLY_IPV4("23", ProtectionLevel.SYSTEM),
+    ONLY_IPV4("ONLY_IPV4", "23", ProtectionLevel.SYSTEM),
     /**
      * A loser's output is not blocked before it is terminated, so COLO releases its buffered
      * packets.
      */
-    SILENT_END("23", ProtectionLevel.SYSTEM);
+    BLOCK_OUTPUT_BEFORE_TERMINATION("SILENT_END", "23", ProtectionLevel.SYSTEM);
 
     private static final Set<Rule> MIRROR_RULES =
             EnumSet.of(
-                    HELD_FOR_THE_SECOND,
-                    OWN_DISK_OUTDATED_FIRST,
-                    OWN_DISK_STAYS_OUT,
-                    LEG_IN_AFTER_SYNC,
-                    WINNERS_LEG_ONLY,
-                    LOCKED_OUT,
-                    ONE_LEG_AFTER_A_START,
-                    SEEN_AT_BOTH);
+                    PRIMARY_WAITS_AFTER_PEER_LOSS,
+                    MARK_FAILED_DISK_OUTDATED_FIRST,
+                    OUTDATED_DISK_STAYS_UNUSED,
+                    DISK_SYNC_BEFORE_LOCKSTEP,
+                    MARK_LOSER_DISK_OUTDATED,
+                    BLOCK_LOSER_WRITES,
+                    MARK_PEER_DISK_OUTDATED_ON_RESTART,
+                    SECONDARY_VERIFIES_LOCKSTEP);
+
+    /** The name in scenarios, saved traces and command lines. */
+    private final String label;
 
     private final String ruleNumbers;
     private final ProtectionLevel level;
 
-    Rule(String ruleNumbers) {
-        this(ruleNumbers, ProtectionLevel.RESTART);
+    Rule(String label, String ruleNumbers) {
+        this(label, ruleNumbers, ProtectionLevel.RESTART);
     }
 
-    Rule(String ruleNumbers, ProtectionLevel level) {
+    Rule(String label, String ruleNumbers, ProtectionLevel level) {
+        this.label = label;
         this.ruleNumbers = ruleNumbers;
         this.level = level;
+    }
+
+    /** Returns the rule with this label, ignoring case and treating hyphens as underscores. */
+    static Rule parse(String text) {
+        return Arrays.stream(values())
+                .filter(rule -> rule.label.equalsIgnoreCase(text.replace('-', '_')))
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException("Unknown rule '" + text + "'"));
     }
 
     /** Returns whether the rule also applies to mirrored disks without lockstep. */
@@ -166,5 +176,10 @@ public enum Rule {
     /** Returns the rule's numbers in safety.md. */
     public String ruleNumbers() {
         return ruleNumbers;
+    }
+
+    @Override
+    public String toString() {
+        return label;
     }
 }

@@ -57,7 +57,7 @@ public final class Scenario {
                 case "mirrored" -> mirrored = true;
                 case "level" -> level = ProtectionLevel.valueOf(toConstantName(tokens[1]));
                 case "agent" -> fenceAgent = tokens[1];
-                case "off" -> disabledRules.add(Rule.valueOf(toConstantName(tokens[1])));
+                case "off" -> disabledRules.add(Rule.parse(tokens[1]));
                 default -> actionLines.add(line);
             }
         }
@@ -150,39 +150,37 @@ public final class Scenario {
                             VmRequestKind.valueOf(toConstantName(argument)).ordinal());
             case "cut" ->
                     takeStep(
-                            Verb.CUT,
+                            Verb.DISCONNECT,
                             nodeIndex(target),
                             List.of("out", "in", "both").indexOf(argument) + 1);
             case "cut-wire", "mend-wire" ->
-                    takeStep(
-                            Verb.valueOf(toConstantName(tokens[0])),
-                            nodeIndex(target) - 1,
-                            nodeIndex(argument) - 1);
+                    takeStep(Verb.parse(tokens[0]), nodeIndex(target) - 1, nodeIndex(argument) - 1);
             case "slow", "fast" ->
-                    takeStep(Verb.SLIP, nodeIndex(target), tokens[0].equals("slow") ? -1 : 1);
+                    takeStep(
+                            Verb.DRIFT_CLOCK, nodeIndex(target), tokens[0].equals("slow") ? -1 : 1);
             case "second-arbiter" ->
                     takeStep(Verb.RECOVER, entityIndex(target), nodeIndex(argument));
             case "stop-entity" -> takeStep(Verb.STOP, entityIndex(target), 0);
             case "crash", "start", "freeze", "thaw", "mend" ->
-                    takeStep(Verb.valueOf(toConstantName(tokens[0])), nodeIndex(target));
+                    takeStep(Verb.parse(tokens[0]), nodeIndex(target));
             case "island" ->
-                    takeStep(Verb.ISLAND, nodeIndex(target), argument.equals("reached") ? 1 : 0);
+                    takeStep(Verb.PARTITION, nodeIndex(target), argument.equals("reached") ? 1 : 0);
             case "maintain" ->
                     takeStep(
-                            Verb.MAINTAIN,
+                            Verb.ENTER_MAINTENANCE,
                             nodeIndex(target) - 1,
                             argument.equals("restarting") ? 1 : 0);
             case "memory-is" ->
                     takeStep(
-                            Verb.MEMORY_IS,
+                            Verb.REPORT_MEMORY_HEALTH,
                             nodeIndex(target) - 1,
                             Health.valueOf(toConstantName(argument)).ordinal());
             case "lease-is" ->
                     takeStep(
-                            Verb.LEASE_IS,
+                            Verb.SET_LEASE_DURATION,
                             nodeIndex(target) - 1,
                             argument.equals("longer") ? 1 : 0);
-            case "disarm", "arm" -> takeStep(Verb.valueOf(toConstantName(tokens[0])));
+            case "disarm", "arm" -> takeStep(Verb.parse(tokens[0]));
             case "power-off",
                     "power-on",
                     "suspend",
@@ -192,7 +190,7 @@ public final class Scenario {
                     "release",
                     "confirm-off",
                     "activate" ->
-                    takeStep(Verb.valueOf(toConstantName(tokens[0])), nodeIndex(target) - 1);
+                    takeStep(Verb.parse(tokens[0]), nodeIndex(target) - 1);
             case "stop-qemu",
                     "continue-qemu",
                     "kill-qemu",
@@ -202,7 +200,7 @@ public final class Scenario {
                     "panic",
                     "disk-fails",
                     "powers-off" ->
-                    applyToReplica(Verb.valueOf(toConstantName(tokens[0])), target, argument);
+                    applyToReplica(Verb.parse(tokens[0]), target, argument);
             default ->
                     throw new IllegalArgumentException(
                             "Unknown command '" + String.join(" ", tokens) + "'");
@@ -232,7 +230,7 @@ public final class Scenario {
     private void dropMessages(String kind) {
         for (var envelope : List.copyOf(world.network)) {
             if (kind(envelope.message()).equals(kind)) {
-                takeStep(Verb.LOSE, envelope.id());
+                takeStep(Verb.DROP_MESSAGE, envelope.id());
             }
         }
     }
@@ -256,7 +254,7 @@ public final class Scenario {
             var envelope = world.message(step.a());
             return envelope == null || !heldMessageKinds.contains(kind(envelope.message()));
         }
-        if (step.verb() == Verb.WORK) {
+        if (step.verb() == Verb.COMPLETE_OPERATION) {
             var server = world.servers[step.a()];
             if (slowDiskServers.contains(server.name()) && isMergingOverlays(server, step.b())) {
                 return false;
@@ -264,7 +262,7 @@ public final class Scenario {
             var outcome = nextStartOutcomes.get(server.name());
             if (outcome != null && server.pendingWork.get(step.b()) instanceof PendingWork.Launch) {
                 nextStartOutcomes.remove(server.name());
-                takeStep(Verb.WORK, step.a(), step.b(), outcome);
+                takeStep(Verb.COMPLETE_OPERATION, step.a(), step.b(), outcome);
                 return false;
             }
         }

@@ -179,10 +179,10 @@ final class ServerModel {
         boolean canReuseIncarnation =
                 savedBootCount == bootCount && !savedCleanedUp && savedLeaseTicks == leaseTicks;
         leasedIncarnation = canReuseIncarnation ? savedIncarnation : Incarnation.NONE;
-        if (!config.isEnabled(Rule.FLOOR_ON_DISK)) {
+        if (!config.isEnabled(Rule.PERSIST_EPOCH_FLOOR)) {
             epochFloors.clear();
         }
-        if (!config.isEnabled(Rule.ADOPTION_EXTENDS_NOTHING)) {
+        if (!config.isEnabled(Rule.REATTACH_KEEPS_DEADLINE)) {
             hypervisor.extendAllDeadlines(clock(world) + leaseTicks);
         }
         pendingWork.add(new PendingWork.Reattach());
@@ -209,7 +209,7 @@ final class ServerModel {
             return;
         }
         int leaseStart =
-                config.isEnabled(Rule.LEASE_FROM_SENDING) ? reply.requestedAt() : clock(world);
+                config.isEnabled(Rule.LEASE_STARTS_AT_REQUEST) ? reply.requestedAt() : clock(world);
         int expiry = leaseStart + leaseTicks;
         leaseExpiry = Math.max(leaseExpiry, expiry);
         if (!cleanedUpIncarnations.contains(leasedIncarnation)) {
@@ -242,7 +242,7 @@ final class ServerModel {
     void onCommand(World world, VmAction.ReplicaCommand command) {
         if (IncarnationStateMachine.acceptsCommand(incarnationState, command)
                 || (command instanceof VmAction.StartReplica
-                        && !config.isEnabled(Rule.RIGHT_INCARNATION))) {
+                        && !config.isEnabled(Rule.START_CHECKS_INCARNATION))) {
             onReplicaInput(world, new ReplicaInput.CommandReceived(command));
         }
     }
@@ -251,7 +251,7 @@ final class ServerModel {
         switch (command) {
             case IncarnationCommand.Persist(var incarnation, var cleanedUp) -> {
                 savedIncarnation = incarnation;
-                savedCleanedUp = cleanedUp && config.isEnabled(Rule.CLEAN_ON_DISK);
+                savedCleanedUp = cleanedUp && config.isEnabled(Rule.PERSIST_CLEANUP);
                 savedBootCount = bootCount;
                 savedLeaseTicks = leaseTicks;
             }
@@ -283,7 +283,7 @@ final class ServerModel {
                 replicas.clear();
                 peerMonitors.clear();
                 pendingWork.clear();
-                if (config.isEnabled(Rule.CLEAN_BEFORE_SUCCESSION)) {
+                if (config.isEnabled(Rule.FINISH_CLEANUP_BEFORE_REPORT)) {
                     pendingWork.add(new PendingWork.CleanUp());
                 } else {
                     onIncarnationInput(world, new IncarnationInput.CleanupCompleted());
@@ -408,7 +408,7 @@ final class ServerModel {
         var qemu = hypervisor.find(pair.local());
         if (qemu != null && canVouch(pair.local(), pair.peer())) {
             hypervisor.update(
-                    config.isEnabled(Rule.WOKEN_BY_THE_QUORUM)
+                    config.isEnabled(Rule.RESUME_REQUIRES_LEASE)
                             ? qemu.extendedByVouch(requestedAt + leaseTicks)
                             : qemu.extendedByGrant(requestedAt + leaseTicks));
         }
@@ -421,7 +421,7 @@ final class ServerModel {
                     pendingWork.add(new PendingWork.Launch(runRight, history));
             case ReplicaCommand.Terminate(var runRight, _) -> {
                 boolean isCleanup = state.phase() instanceof ReplicaState.CleaningUp;
-                if (isCleanup && !config.isEnabled(Rule.CLEAR_FAILED_STARTS)) {
+                if (isCleanup && !config.isEnabled(Rule.TERMINATE_FAILED_STARTS)) {
                     pendingWork.add(
                             new PendingWork.Notify(new ReplicaInput.StopCompleted(runRight)));
                 } else {

@@ -1,6 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.decision.Component.Health;
+import java.util.Arrays;
 
 /**
  * One step of a simulation. Its text form is {@code verb a b c}, with trailing zeros omitted. Each
@@ -13,138 +14,157 @@ import dev.belay.decision.Component.Health;
 record Step(Verb verb, int a, int b, int c) {
     enum Verb {
         /** One tick passes, and expired watchdogs fire. */
-        TICK,
+        TICK("tick"),
         /**
          * Message {@code a} is delivered to entity instance {@code c}. {@code b} selects the
          * outcome of the resulting journal append.
          */
-        DELIVER,
+        DELIVER("deliver"),
         /** Message {@code a} is delivered, and a duplicate stays in flight. */
-        DOUBLE,
+        DUPLICATE_MESSAGE("double"),
         /** Message {@code a} is lost. */
-        LOSE,
+        DROP_MESSAGE("lose"),
         /** Timer {@code c} fires in instance {@code b} of entity {@code a}. */
-        TIMER,
+        FIRE_TIMER("timer"),
         /**
          * Instance {@code b} of entity {@code a} resends pending actions and reevaluates its state.
          */
-        RETRY,
+        RETRY("retry"),
         /** Entity {@code a} recovers from the journal on node {@code b}. */
-        RECOVER,
+        RECOVER("recover"),
         /** Instance {@code b} of entity {@code a} stops. */
-        STOP,
+        STOP("stop"),
         /** The cluster view that entities use is refreshed from the journal. */
-        LOOK,
+        REFRESH_VIEW("look"),
         /** Server {@code a} asks to join the cluster. */
-        ASK,
+        REQUEST_JOIN("ask"),
         /** Server {@code a} begins a graceful shutdown. */
-        LEAVE,
+        LEAVE("leave"),
         /** Server {@code a} requests a lease renewal. */
-        RENEW,
+        RENEW("renew"),
         /**
          * The cached state for lease grants is refreshed. Applies only without {@link
-         * Rule#FRESH_GRANTS}.
+         * Rule#GRANT_FROM_CURRENT_STATE}.
          */
-        CATCH_UP,
+        REFRESH_GRANT_CACHE("catch-up"),
         /**
          * Hypervisor operation {@code b} on server {@code a} completes. {@code c} is 0 for success,
          * 1 for failure, or 2 for a failure that leaves QEMU running.
          */
-        WORK,
+        COMPLETE_OPERATION("work"),
         /**
          * Server {@code a} appears unreachable to instance {@code b} of its entity, even if it is
          * up.
          */
-        MISS,
+        REPORT_UNREACHABLE("miss"),
         /** Server {@code a} responds to instance {@code b} of its entity. */
-        HEAR,
+        REPORT_REACHABLE("hear"),
         /**
          * Fence agent call {@code a} returns. {@code b} is 0 for powered off, 1 for failure, or 2
          * for a false confirmation.
          */
-        AGENT,
+        COMPLETE_FENCE_CALL("agent"),
         /** This verb and the next three act on the process of node {@code a}. */
-        CRASH,
-        START,
-        FREEZE,
-        THAW,
+        CRASH("crash"),
+        START("start"),
+        FREEZE("freeze"),
+        THAW("thaw"),
         /** Server {@code a} loses power, until {@link #POWER_ON}. */
-        POWER_OFF,
-        POWER_ON,
+        POWER_OFF("power-off"),
+        POWER_ON("power-on"),
         /** All processes on server {@code a} pause, until {@link #RESUME}. */
-        SUSPEND,
-        RESUME,
+        SUSPEND("suspend"),
+        RESUME("resume"),
         /**
-         * Node {@code a} is disconnected, until {@link #MEND}. {@code b} is 1 for outbound, 2 for
-         * inbound, or 3 for both.
+         * Node {@code a} is disconnected, until {@link #RECONNECT}. {@code b} is 1 for outbound, 2
+         * for inbound, or 3 for both.
          */
-        CUT,
-        MEND,
+        DISCONNECT("cut"),
+        RECONNECT("mend"),
         /**
-         * The verbs from here to {@link #POWERS_OFF} act on replica (VM process) {@code b} of
-         * server {@code a}. LEASH is the replica's watchdog, and POWERS_OFF means that its guest
-         * powers off.
+         * The verbs from here to {@link #POWER_OFF_GUEST} act on replica (VM process) {@code b} of
+         * server {@code a}.
          */
-        STOP_QEMU,
-        CONTINUE_QEMU,
-        KILL_QEMU,
-        STOP_LEASH,
-        CONTINUE_LEASH,
-        KILL_LEASH,
-        PANIC,
-        DISK_FAILS,
-        POWERS_OFF,
+        STOP_QEMU("stop-qemu"),
+        CONTINUE_QEMU("continue-qemu"),
+        KILL_QEMU("kill-qemu"),
+        STOP_WATCHDOG("stop-leash"),
+        CONTINUE_WATCHDOG("continue-leash"),
+        KILL_WATCHDOG("kill-leash"),
+        PANIC("panic"),
+        FAIL_DISK("disk-fails"),
+        POWER_OFF_GUEST("powers-off"),
         /** The clock of node {@code a} drifts by {@code b} ticks, which is 1 or -1. */
-        SLIP,
+        DRIFT_CLOCK("slip"),
         /** An operator lifts the quarantine of server {@code a}. */
-        RELEASE,
+        END_QUARANTINE("release"),
         /** An operator confirms that server {@code a} is off. */
-        CONFIRM_OFF,
+        CONFIRM_OFF("confirm-off"),
         /**
          * Server {@code a} enters maintenance. If {@code b} is 1, the evacuation may restart VMs.
          */
-        MAINTAIN,
+        ENTER_MAINTENANCE("maintain"),
         /** Server {@code a} leaves maintenance. */
-        ACTIVATE,
+        EXIT_MAINTENANCE("activate"),
         /** Server {@code a} reports the {@link Health} of its memory, with ordinal {@code b}. */
-        MEMORY_IS,
+        REPORT_MEMORY_HEALTH("memory-is"),
         /**
          * An operator sets the lease duration of server {@code a}, effective when its node process
          * restarts. {@code b} is 1 for the longer lease, or 0 for the default.
          */
-        LEASE_IS,
+        SET_LEASE_DURATION("lease-is"),
         /** An operator disables automatic failover, until {@link #ARM}. */
-        DISARM,
-        ARM,
+        DISARM("disarm"),
+        ARM("arm"),
         /** An operator sends request {@code b} for VM {@code a}; see {@link VmRequestKind}. */
-        REQUEST,
+        REQUEST("request"),
         /**
          * Server {@code a} checks the peer heartbeat of VM {@code b}. {@code c} is 1 if the
          * heartbeat is lost, or 2 if the peer's confirmation of lockstep is delayed.
          */
-        LISTEN,
+        CHECK_HEARTBEAT("listen"),
         /**
          * Server {@code a} checks the replication of replica {@code b}. If {@code c} is 1, its
          * connections fail spuriously.
          */
-        NOTICE,
+        CHECK_REPLICATION("notice"),
         /**
          * The guest of replica {@code b} on server {@code a} writes. If {@code c} is 1, it also
          * acknowledges the write.
          */
-        WRITE,
-        /** The link between servers {@code a} and {@code b} fails, until {@link #MEND_WIRE}. */
-        CUT_WIRE,
-        MEND_WIRE,
+        WRITE("write"),
+        /** The link between servers {@code a} and {@code b} fails, until {@link #RESTORE_LINK}. */
+        CUT_LINK("cut-wire"),
+        RESTORE_LINK("mend-wire"),
         /**
-         * Node {@code a} moves to an isolated network partition, until {@link #MEND}. If {@code b}
-         * is 1, the node belongs to both partitions.
+         * Node {@code a} moves to an isolated network partition, until {@link #RECONNECT}. If
+         * {@code b} is 1, the node belongs to both partitions.
          */
-        ISLAND,
+        PARTITION("island"),
         /**
          * From now on, at most {@code a} messages are in flight, and further messages are dropped.
          */
-        LIMIT
+        LIMIT_MESSAGES("limit");
+
+        /** The name in scenarios and saved traces. */
+        private final String label;
+
+        Verb(String label) {
+            this.label = label;
+        }
+
+        /** Returns the verb with this label, ignoring case and treating underscores as hyphens. */
+        static Verb parse(String text) {
+            return Arrays.stream(values())
+                    .filter(verb -> verb.label.equalsIgnoreCase(text.replace('_', '-')))
+                    .findFirst()
+                    .orElseThrow(() -> new IllegalArgumentException("Unknown verb '" + text + "'"));
+        }
+
+        @Override
+        public String toString() {
+            return label;
+        }
     }
 
     static Step of(Verb verb, int... args) {
@@ -161,13 +181,12 @@ record Step(Verb verb, int a, int b, int c) {
         for (int i = 1; i < tokens.length; i++) {
             args[i - 1] = Integer.parseInt(tokens[i]);
         }
-        return of(
-                Verb.valueOf(tokens[0].toUpperCase(java.util.Locale.ROOT).replace('-', '_')), args);
+        return of(Verb.parse(tokens[0]), args);
     }
 
     @Override
     public String toString() {
-        var text = verb.name().toLowerCase(java.util.Locale.ROOT).replace('_', '-');
+        var text = verb.toString();
         if (c != 0) {
             return text + " " + a + " " + b + " " + c;
         }

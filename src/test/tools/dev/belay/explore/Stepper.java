@@ -65,51 +65,60 @@ final class Stepper {
         return switch (step.verb()) {
             case TICK -> tick();
             case DELIVER -> deliver(step.a(), AppendOutcome.values()[step.b()], step.c(), false);
-            case DOUBLE -> deliver(step.a(), AppendOutcome.COMMITTED, 0, true);
-            case LOSE -> dropMessage(step.a());
-            case TIMER -> fireTimer(world.entityId(step.a()), step.b(), step.c());
+            case DUPLICATE_MESSAGE -> deliver(step.a(), AppendOutcome.COMMITTED, 0, true);
+            case DROP_MESSAGE -> dropMessage(step.a());
+            case FIRE_TIMER -> fireTimer(world.entityId(step.a()), step.b(), step.c());
             case RETRY -> retry(world.entityId(step.a()), step.b());
             case RECOVER -> recover(world.entityId(step.a()), step.b());
             case STOP -> stop(world.entityId(step.a()), step.b());
-            case LOOK -> refreshView();
-            case ASK,
+            case REFRESH_VIEW -> refreshView();
+            case REQUEST_JOIN,
                     LEAVE,
                     RENEW,
-                    CATCH_UP,
-                    WORK,
-                    MISS,
-                    HEAR,
-                    AGENT,
-                    RELEASE,
+                    REFRESH_GRANT_CACHE,
+                    COMPLETE_OPERATION,
+                    REPORT_UNREACHABLE,
+                    REPORT_REACHABLE,
+                    COMPLETE_FENCE_CALL,
+                    END_QUARANTINE,
                     CONFIRM_OFF,
-                    MAINTAIN,
-                    ACTIVATE,
-                    MEMORY_IS ->
+                    ENTER_MAINTENANCE,
+                    EXIT_MAINTENANCE,
+                    REPORT_MEMORY_HEALTH ->
                     applyServerStep(step);
-            case LEASE_IS -> world.servers[step.a()].configureLease(step.b() == 1);
+            case SET_LEASE_DURATION -> world.servers[step.a()].configureLease(step.b() == 1);
             case DISARM, ARM -> world.setDisarmed(step.verb() == Step.Verb.DISARM);
             case REQUEST -> request(step.a(), VmRequestKind.values()[step.b()], step.c());
-            case CRASH, START, FREEZE, THAW, POWER_OFF, POWER_ON, CUT, MEND, SLIP, ISLAND ->
+            case CRASH,
+                    START,
+                    FREEZE,
+                    THAW,
+                    POWER_OFF,
+                    POWER_ON,
+                    DISCONNECT,
+                    RECONNECT,
+                    DRIFT_CLOCK,
+                    PARTITION ->
                     nodeSteps.applyNodeStep(step);
-            case CUT_WIRE -> world.cutLinks.add(World.Link.of(step.a(), step.b()));
-            case MEND_WIRE -> world.cutLinks.remove(World.Link.of(step.a(), step.b()));
+            case CUT_LINK -> world.cutLinks.add(World.Link.of(step.a(), step.b()));
+            case RESTORE_LINK -> world.cutLinks.remove(World.Link.of(step.a(), step.b()));
             case SUSPEND,
                     RESUME,
                     STOP_QEMU,
                     CONTINUE_QEMU,
                     KILL_QEMU,
-                    STOP_LEASH,
-                    CONTINUE_LEASH,
-                    KILL_LEASH,
+                    STOP_WATCHDOG,
+                    CONTINUE_WATCHDOG,
+                    KILL_WATCHDOG,
                     PANIC,
-                    DISK_FAILS,
-                    POWERS_OFF ->
+                    FAIL_DISK,
+                    POWER_OFF_GUEST ->
                     nodeSteps.applyProcessStep(step);
-            case LISTEN ->
+            case CHECK_HEARTBEAT ->
                     world.servers[step.a()].checkPeer(
                             world, world.config.vms().get(step.b()), step.c());
-            case NOTICE, WRITE -> applyPairStep(step);
-            case LIMIT -> {
+            case CHECK_REPLICATION, WRITE -> applyPairStep(step);
+            case LIMIT_MESSAGES -> {
                 world.maxMessages = step.a();
                 yield true;
             }
@@ -265,7 +274,7 @@ final class Stepper {
 
     private boolean applyServerStep(Step step) {
         return switch (step.verb()) {
-            case ASK -> {
+            case REQUEST_JOIN -> {
                 if (!world.isRunning(step.a() + 1)) {
                     yield false;
                 }
@@ -280,21 +289,22 @@ final class Stepper {
                 yield true;
             }
             case RENEW -> renewLease(world.servers[step.a()]);
-            case CATCH_UP -> {
+            case REFRESH_GRANT_CACHE -> {
                 world.cachedIncarnations = world.journal.currentIncarnations();
-                yield !world.config.isEnabled(Rule.FRESH_GRANTS);
+                yield !world.config.isEnabled(Rule.GRANT_FROM_CURRENT_STATE);
             }
-            case WORK -> completeWork(world.servers[step.a()], step.b(), step.c());
-            case MISS -> reportUnreachable(step);
-            case HEAR -> reportResponse(step);
-            case AGENT -> completeFenceAgentCall(step.a(), step.b());
-            case RELEASE -> deliverToServerEntity(step.a(), new ServerInput.EndQuarantine());
+            case COMPLETE_OPERATION -> completeWork(world.servers[step.a()], step.b(), step.c());
+            case REPORT_UNREACHABLE -> reportUnreachable(step);
+            case REPORT_REACHABLE -> reportResponse(step);
+            case COMPLETE_FENCE_CALL -> completeFenceAgentCall(step.a(), step.b());
+            case END_QUARANTINE -> deliverToServerEntity(step.a(), new ServerInput.EndQuarantine());
             case CONFIRM_OFF -> confirmPowerOff(world.servers[step.a()]);
-            case MAINTAIN ->
+            case ENTER_MAINTENANCE ->
                     deliverToServerEntity(
                             step.a(), new ServerInput.BeginMaintenance(step.b() == 1));
-            case ACTIVATE -> deliverToServerEntity(step.a(), new ServerInput.EndMaintenance());
-            case MEMORY_IS ->
+            case EXIT_MAINTENANCE ->
+                    deliverToServerEntity(step.a(), new ServerInput.EndMaintenance());
+            case REPORT_MEMORY_HEALTH ->
                     deliverToServerEntity(
                             step.a(),
                             new ServerInput.ComponentsReported(
@@ -329,12 +339,13 @@ final class Stepper {
 
     /**
      * Simulates an operator who confirms that the server is powered off. The confirmation can be
-     * false only if {@link Rule#HONEST_AGENT} is disabled.
+     * false only if {@link Rule#RELIABLE_FENCE_AGENT} is disabled.
      */
     private boolean confirmPowerOff(ServerModel server) {
         boolean isResponding =
                 world.isRunning(server.nodeIndex()) && !world.isIsolated(server.nodeIndex());
-        boolean mayConfirm = !server.poweredOn || !world.config.isEnabled(Rule.HONEST_AGENT);
+        boolean mayConfirm =
+                !server.poweredOn || !world.config.isEnabled(Rule.RELIABLE_FENCE_AGENT);
         return mayConfirm
                 && deliverToServerEntity(
                         server.index,
@@ -357,12 +368,12 @@ final class Stepper {
             return false;
         }
         if (world.journal.isSuspect(server.index, server.leasedIncarnation)
-                && world.config.isEnabled(Rule.DOUBT_REFUSES)) {
+                && world.config.isEnabled(Rule.NO_LEASES_OR_VMS_FOR_SUSPECTS)) {
             // A suspect server gets neither a grant nor a refusal, so it keeps retrying.
             return false;
         }
         boolean granted =
-                world.config.isEnabled(Rule.FRESH_GRANTS)
+                world.config.isEnabled(Rule.GRANT_FROM_CURRENT_STATE)
                         ? world.journal.isCurrent(server.index, server.leasedIncarnation)
                         : world.cachedIncarnations[server.index].equals(server.leasedIncarnation);
         world.send(
@@ -397,8 +408,9 @@ final class Stepper {
             return true;
         }
         boolean poweredOff = outcome == 0;
-        boolean falseConfirmation = outcome == 2 && !world.config.isEnabled(Rule.HONEST_AGENT);
-        if (poweredOff && world.config.isEnabled(Rule.SEEN_OFF)) {
+        boolean falseConfirmation =
+                outcome == 2 && !world.config.isEnabled(Rule.RELIABLE_FENCE_AGENT);
+        if (poweredOff && world.config.isEnabled(Rule.VERIFY_POWER_OFF)) {
             nodeSteps.powerOff(server);
         } else if (poweredOff) {
             world.fenceAgentCalls.add(
@@ -427,7 +439,7 @@ final class Stepper {
         }
         var qemu = server.hypervisor.qemus.get(step.b());
         var pairModel = new PairModel(world, server);
-        if (step.verb() == Step.Verb.NOTICE) {
+        if (step.verb() == Step.Verb.CHECK_REPLICATION) {
             return world.isRunning(server.nodeIndex())
                     && pairModel.checkReplication(qemu, step.c() == 1);
         }

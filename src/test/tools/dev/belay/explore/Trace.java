@@ -4,7 +4,6 @@ import dev.belay.decision.Component.Health;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Consumer;
 
 /**
@@ -86,7 +85,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         for (var token : header.substring(HEADER_KEYWORD.length()).strip().split("\\s+")) {
             var keyValue = token.split("=", 2);
             if (keyValue[0].equals("off")) {
-                disabledRules.add(Rule.valueOf(keyValue[1].toUpperCase(Locale.ROOT)));
+                disabledRules.add(Rule.parse(keyValue[1]));
             } else {
                 settings.put(keyValue[0], keyValue[1]);
             }
@@ -147,20 +146,20 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
 
     private static String describe(World world, Step step) {
         return switch (step.verb()) {
-            case DELIVER, LOSE, DOUBLE -> {
+            case DELIVER, DROP_MESSAGE, DUPLICATE_MESSAGE -> {
                 var envelope = world.message(step.a());
                 yield envelope == null ? "" : "   # " + describe(world, envelope.message());
             }
-            case TIMER, RETRY, STOP, RECOVER -> "   # " + world.name(world.entityId(step.a()));
-            case MAINTAIN,
-                    ACTIVATE,
-                    RELEASE,
+            case FIRE_TIMER, RETRY, STOP, RECOVER -> "   # " + world.name(world.entityId(step.a()));
+            case ENTER_MAINTENANCE,
+                    EXIT_MAINTENANCE,
+                    END_QUARANTINE,
                     CONFIRM_OFF,
-                    ASK,
+                    REQUEST_JOIN,
                     RENEW,
-                    WORK,
-                    MISS,
-                    HEAR,
+                    COMPLETE_OPERATION,
+                    REPORT_UNREACHABLE,
+                    REPORT_REACHABLE,
                     LEAVE,
                     POWER_OFF,
                     POWER_ON,
@@ -169,21 +168,21 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                     STOP_QEMU,
                     CONTINUE_QEMU,
                     KILL_QEMU,
-                    STOP_LEASH,
-                    CONTINUE_LEASH,
-                    KILL_LEASH,
+                    STOP_WATCHDOG,
+                    CONTINUE_WATCHDOG,
+                    KILL_WATCHDOG,
                     PANIC,
-                    DISK_FAILS,
-                    POWERS_OFF,
-                    LISTEN,
-                    NOTICE,
+                    FAIL_DISK,
+                    POWER_OFF_GUEST,
+                    CHECK_HEARTBEAT,
+                    CHECK_REPLICATION,
                     WRITE ->
                     "   # " + world.nodeName(step.a() + 1) + describeWork(world, step);
-            case CRASH, START, FREEZE, THAW, CUT, MEND, SLIP, ISLAND ->
+            case CRASH, START, FREEZE, THAW, DISCONNECT, RECONNECT, DRIFT_CLOCK, PARTITION ->
                     "   # " + world.nodeName(step.a());
-            case MEMORY_IS ->
+            case REPORT_MEMORY_HEALTH ->
                     "   # " + world.nodeName(step.a() + 1) + " " + Health.values()[step.b()];
-            case LEASE_IS ->
+            case SET_LEASE_DURATION ->
                     "   # "
                             + world.nodeName(step.a() + 1)
                             + (step.b() == 1 ? " longer" : " as usual");
@@ -192,16 +191,23 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                             + world.config.vms().get(step.a())
                             + " "
                             + VmRequestKind.values()[step.b()];
-            case CUT_WIRE, MEND_WIRE ->
+            case CUT_LINK, RESTORE_LINK ->
                     "   # %s and %s"
                             .formatted(world.nodeName(step.a() + 1), world.nodeName(step.b() + 1));
-            case TICK, LOOK, CATCH_UP, AGENT, LIMIT, DISARM, ARM -> "";
+            case TICK,
+                    REFRESH_VIEW,
+                    REFRESH_GRANT_CACHE,
+                    COMPLETE_FENCE_CALL,
+                    LIMIT_MESSAGES,
+                    DISARM,
+                    ARM ->
+                    "";
         };
     }
 
     private static String describeWork(World world, Step step) {
         var pendingWork = world.servers[step.a()].pendingWork;
-        return step.verb() == Step.Verb.WORK && step.b() < pendingWork.size()
+        return step.verb() == Step.Verb.COMPLETE_OPERATION && step.b() < pendingWork.size()
                 ? ": " + pendingWork.get(step.b())
                 : "";
     }

@@ -53,7 +53,7 @@ final class World {
      * A pending call to a fence agent, which powers off a server.
      *
      * @param confirmedEarly whether the server was reported as off while it still had power. This
-     *     requires {@link Rule#SEEN_OFF} to be disabled.
+     *     requires {@link Rule#VERIFY_POWER_OFF} to be disabled.
      */
     record FenceAgentCall(int server, Incarnation incarnation, boolean confirmedEarly) {}
 
@@ -89,13 +89,13 @@ final class World {
 
     /**
      * When each server was first found unreachable, or -1. It is used only if {@link
-     * Rule#WAIT_FROM_THE_COMMIT} is disabled.
+     * Rule#COMMIT_SUSPICION_BEFORE_WAIT} is disabled.
      */
     final int[] unreachableSince;
 
     /**
      * A possibly stale copy of each server's incarnation (generation number). Leases are granted
-     * from it if {@link Rule#FRESH_GRANTS} is disabled.
+     * from it if {@link Rule#GRANT_FROM_CURRENT_STATE} is disabled.
      */
     Incarnation[] cachedIncarnations;
 

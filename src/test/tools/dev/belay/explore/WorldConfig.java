@@ -158,7 +158,7 @@ public record WorldConfig(
     }
 
     private int effectiveMargin() {
-        return isEnabled(Rule.MARGIN) ? marginTicks : 0;
+        return isEnabled(Rule.CLOCK_DRIFT_MARGIN) ? marginTicks : 0;
     }
 
     /** Returns the terms of a lease. Each tick is represented as one second. */

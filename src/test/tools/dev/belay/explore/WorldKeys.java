@@ -45,10 +45,10 @@ final class WorldKeys {
         parts.add(world.view);
         parts.add(world.disarmPeriod);
         parts.add(world.faultBudget);
-        if (!world.config.isEnabled(Rule.FRESH_GRANTS)) {
+        if (!world.config.isEnabled(Rule.GRANT_FROM_CURRENT_STATE)) {
             parts.add(Arrays.asList(world.cachedIncarnations));
         }
-        if (!world.config.isEnabled(Rule.WAIT_FROM_THE_COMMIT)) {
+        if (!world.config.isEnabled(Rule.COMMIT_SUSPICION_BEFORE_WAIT)) {
             for (int since : world.unreachableSince) {
                 parts.add(
                         since < 0

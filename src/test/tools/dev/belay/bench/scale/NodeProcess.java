@@ -97,7 +97,7 @@ public final class NodeProcess {
 
     private boolean enqueueIfReply(String line) {
         for (var entry : replyQueues.entrySet()) {
-            var prefix = entry.getKey().name() + " ";
+            var prefix = entry.getKey() + " ";
             if (line.startsWith(prefix)) {
                 return entry.getValue().add(line.substring(prefix.length()));
             }
@@ -111,7 +111,7 @@ public final class NodeProcess {
      */
     public Set<String> coordinatedVms() {
         return process.isAlive()
-                ? Stream.of(query(Statistic.DECIDED).split(" ", -1))
+                ? Stream.of(query(Statistic.COORDINATED_VMS).split(" ", -1))
                         .filter(name -> !name.isEmpty())
                         .collect(Collectors.toSet())
                 : Set.of();
@@ -119,17 +119,16 @@ public final class NodeProcess {
 
     /** Returns the heap usage after a garbage collection. */
     public long liveHeapBytes() {
-        return Long.parseLong(query(Statistic.HEAP));
+        return Long.parseLong(query(Statistic.USED_HEAP_BYTES));
     }
 
     public long allocatedBytes() {
-        return Long.parseLong(query(Statistic.ALLOCATED));
+        return Long.parseLong(query(Statistic.ALLOCATED_BYTES));
     }
 
     private String query(Statistic statistic) {
         try {
-            process.getOutputStream()
-                    .write((statistic.name() + "\n").getBytes(StandardCharsets.UTF_8));
+            process.getOutputStream().write((statistic + "\n").getBytes(StandardCharsets.UTF_8));
             process.getOutputStream().flush();
             var value =
                     Objects.requireNonNull(replyQueues.get(statistic))

@@ -11,6 +11,7 @@ import java.io.InputStreamReader;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
@@ -21,14 +22,33 @@ import java.util.stream.Collectors;
 public final class SimulatedNode {
     enum Statistic {
         /** The heap usage after a garbage collection, in bytes. */
-        HEAP,
+        USED_HEAP_BYTES("HEAP"),
         /**
          * The total number of bytes allocated. Unlike CPU time, this measure of work is independent
          * of the host's load.
          */
-        ALLOCATED,
+        ALLOCATED_BYTES("ALLOCATED"),
         /** The space-separated names of the VMs for which this node makes the decisions. */
-        DECIDED
+        COORDINATED_VMS("DECIDED");
+
+        private final String label;
+
+        Statistic(String label) {
+            this.label = label;
+        }
+
+        static Statistic parse(String text) {
+            return Arrays.stream(values())
+                    .filter(statistic -> statistic.label.equals(text))
+                    .findFirst()
+                    .orElseThrow(
+                            () -> new IllegalArgumentException("Unknown statistic '" + text + "'"));
+        }
+
+        @Override
+        public String toString() {
+            return label;
+        }
     }
 
     private static final CompletableFuture<RunningNode> NODE = new CompletableFuture<>();
@@ -55,15 +75,15 @@ public final class SimulatedNode {
 
     private static String measure(Statistic statistic) {
         return switch (statistic) {
-            case HEAP -> {
+            case USED_HEAP_BYTES -> {
                 System.gc();
                 yield "" + ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
             }
-            case ALLOCATED ->
+            case ALLOCATED_BYTES ->
                     ""
                             + ((ThreadMXBean) ManagementFactory.getThreadMXBean())
                                     .getTotalThreadAllocatedBytes();
-            case DECIDED ->
+            case COORDINATED_VMS ->
                     NODE.isDone()
                             ? NODE.join().coordinatedVms().stream()
                                     .map(VmName::value)
@@ -76,7 +96,7 @@ public final class SimulatedNode {
         try (var input =
                 new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
             for (var line = input.readLine(); line != null; line = input.readLine()) {
-                System.out.println(line + " " + measure(Statistic.valueOf(line)));
+                System.out.println(line + " " + measure(Statistic.parse(line)));
             }
         } catch (java.io.IOException e) {
             // The parent process has exited.
