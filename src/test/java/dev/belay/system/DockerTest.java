@@ -83,7 +83,7 @@ class DockerTest {
                         ENGINE_SCRIPT,
                         WORK_DIRECTORY.resolve("firewall").toString(),
                         """
-                        # Another machine, by a port of br0. Its process is $other then.
+                        # Attaches a simulated machine to a port of br0, and stores its process ID in $other.
                         connect() { # <port> <address>
                           unshare --net sleep 600 &
                           other=$!
@@ -93,31 +93,31 @@ class DockerTest {
                           nsenter --net --target $other ip address add "$2/24" dev eth0
                           nsenter --net --target $other ip link set eth0 up
                         }
-                        # Nothing listens there: who is heard is refused at once, and else hears nothing.
-                        hears_vm() {
+                        # The port is closed, so a connection is refused if the VM is reachable, and otherwise times out.
+                        can_reach_vm() {
                           local status=0
                           nsenter --net --target $client timeout 3 bash -c '</dev/tcp/192.0.2.1/9' 2>/dev/null || status=$?
                           [ $status = 1 ]
                         }
-                        await_vm() { for _ in $(seq 20); do hears_vm && return; sleep 0.1; done; return 1; }
+                        await_vm() { for _ in $(seq 20); do can_reach_vm && return; sleep 0.1; done; return 1; }
                         ip link add br0 type bridge
                         ip link set br0 up
                         connect blytest.0 192.0.2.1
                         connect uplink 192.0.2.2
                         client=$other
-                        # Docker may have had it drop all already.
+                        # Docker may already have set the policy to DROP.
                         iptables -P FORWARD ACCEPT
                         await_vm
-                        # As Docker does where it is the first to switch forwarding on.
+                        # Docker sets this policy if it has to enable IP forwarding itself.
                         iptables -P FORWARD DROP
-                        if hears_vm; then echo "nothing filters bridges here"; exit; fi
+                        if can_reach_vm; then echo "nothing filters bridges here"; exit; fi
                         %s
                         await_vm
-                        echo "the client hears the VM"
+                        echo "the client reaches the VM"
                         """
                                 .formatted(SystemdUnitsTest.firewallCommand()));
 
         assumeThat(output).doesNotContain("nothing filters bridges here");
-        assertThat(output).contains("the client hears the VM");
+        assertThat(output).contains("the client reaches the VM");
     }
 }

@@ -96,10 +96,10 @@ class PackageTest {
                 echo "belay.no-such-key = 1" >/root/broken.conf
                 code=0
                 belay node --config /root/broken.conf || code=$?
-                grep -w "RestartPreventExitStatus=.* $code" $unit    # else systemd starts it for ever
+                grep -w "RestartPreventExitStatus=.* $code" $unit    # otherwise systemd restarts the node forever
                 cp /etc/belay/belay.conf.example /etc/belay/belay.conf
                 $(sed -n 's/^ExecStartPre=-//p' $unit)
-                export BELAY_PREFLIGHT=trust    # no other VM than ours
+                export BELAY_PREFLIGHT=trust    # starts no preflight VM
                 $(sed -n 's/^ExecStart=//p' $unit) >/root/node.log 2>&1 &
                 node=$!
                 until belay server list; do kill -0 $node || { cat /root/node.log; exit 1; }; done
@@ -112,7 +112,7 @@ class PackageTest {
                 kill $node
                 code=0
                 wait $node || code=$?
-                grep -x "SuccessExitStatus=$code" $unit    # else systemd calls it failed
+                grep -x "SuccessExitStatus=$code" $unit    # otherwise systemd marks the unit as failed
                 dpkg --remove belay
                 [ ! -e /usr/bin/belay ]
                 [ ! -e /usr/lib/belay ]
@@ -143,7 +143,7 @@ class PackageTest {
                         esac
                         END
                         chmod 755 /usr/local/bin/systemctl
-                        export PATH=/usr/local/bin:$PATH BELAY_PREFLIGHT=trust    # no other VM than ours
+                        export PATH=/usr/local/bin:$PATH BELAY_PREFLIGHT=trust    # starts no preflight VM
                         cp /etc/belay/belay.conf.example /etc/belay/belay.conf
                         /usr/lib/belay/make-token
                         while true; do
@@ -157,10 +157,10 @@ class PackageTest {
                         belay vm create -f /usr/lib/belay/guest/vm.yaml --wait
 
                         dpkg --install /root/belay_*.deb
-                        # The old one goes on, and finds all of its files.
+                        # The old version keeps running, and all of its files still exist.
                         belay vm stop first --wait --kill
                         belay vm start first --wait
-                        leash=$(grep -lsx leash /proc/[0-9]*/comm)    # which ends with its VM
+                        leash=$(grep -lsx leash /proc/[0-9]*/comm)    # the watchdog exits when its VM does
 
                         belay update
                         runs | grep -F "run/$(cat /usr/lib/belay/dist/version)/"
@@ -217,7 +217,7 @@ class PackageTest {
                 runInCleanRoot(
                         """
                         dpkg --purge belay
-                        apt-cache show wireguard-tools >/dev/null    # apt knows it, and cannot fetch it
+                        apt-cache show wireguard-tools >/dev/null    # apt lists the package, but cannot download it
                         apt-get install -y /root/belay_*.deb
                         /usr/lib/belay/newest/tools/wg --version
                         perl -e 'do "/etc/needrestart/conf.d/belay.conf";

@@ -14,7 +14,7 @@ final class MachineFaults {
 
     private static final String FIND_PROGRAMS_SCRIPT =
             """
-            find_programs() { # <name> <words>: prints process ids; the leash beside a program has its words, too
+            find_programs() { # <name> <words>: prints process IDs, except for watchdogs, whose arguments also match
               for process in /proc/[0-9]*; do
                 words=$(tr '\\0' ' ' <"$process/cmdline" 2>/dev/null)
                 case $words in

@@ -811,7 +811,7 @@ class CliTest {
         assertThat(belay("server readmit gamma"))
                 .as("the command also applies to a witness")
                 .isEqualTo(1);
-        assertThat(err()).contains("gamma lost nothing");
+        assertThat(err()).contains("gamma has not lost its data");
         assertThat(belay("server readmit delta")).isEqualTo(1);
         assertThat(err()).contains("no server or witness named 'delta'");
     }
@@ -901,7 +901,7 @@ class CliTest {
         assertThat(belay("image add /srv/debian.iso --as drivers.iso --json")).isZero();
         assertThat(out()).startsWith("{\"done\":true");
         assertThat(belay("image add /srv/notes.txt")).isEqualTo(1);
-        assertThat(err()).contains("The file /srv/notes.txt is no image");
+        assertThat(err()).contains("The file /srv/notes.txt is not an image");
 
         assertThat(belay("image list")).isZero();
         assertThat(out())

@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 
 /**
  * Creates shell scripts that act as fence agents. Each script appends its input to a log file named
- * {@code told}.
+ * {@code input.log}.
  */
 final class FakeFenceAgent {
     private FakeFenceAgent() {}
@@ -52,6 +52,6 @@ final class FakeFenceAgent {
                 done
                 %s
                 """
-                        .formatted(directory.resolve("told"), body));
+                        .formatted(directory.resolve("input.log"), body));
     }
 }

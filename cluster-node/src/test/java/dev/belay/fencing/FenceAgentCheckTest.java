@@ -36,7 +36,7 @@ class FenceAgentCheckTest {
     }
 
     private List<String> recordedActions() throws IOException {
-        return Files.readAllLines(directory.resolve("told")).stream()
+        return Files.readAllLines(directory.resolve("input.log")).stream()
                 .filter(line -> line.startsWith("action="))
                 .toList();
     }
@@ -81,7 +81,7 @@ class FenceAgentCheckTest {
         assertThat(new FenceAgentCheck().test(agent("custom", "exit 0"), TIMEOUT))
                 .extracting(Result::wasTested)
                 .isEqualTo(false);
-        assertThat(directory.resolve("told")).doesNotExist();
+        assertThat(directory.resolve("input.log")).doesNotExist();
 
         // A program that provides no metadata may not support the other standard actions either.
         assertThat(new FenceAgentCheck().test(agent("fence_custom", "exit 0"), TIMEOUT).wasTested())
@@ -150,7 +150,7 @@ class FenceAgentCheckTest {
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
                 .until(() ->
-                        Files.exists(directory.resolve("told"))
+                        Files.exists(directory.resolve("input.log"))
                                 && recordedActions().contains("action=status"));
 
         lock.beginPowerOff();

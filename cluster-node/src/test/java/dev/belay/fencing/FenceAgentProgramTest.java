@@ -35,7 +35,7 @@ class FenceAgentProgramTest {
                         Duration.ofSeconds(60));
 
         assertThat(result.poweredOff()).isTrue();
-        assertThat(Files.readString(directory.resolve("told")))
+        assertThat(Files.readString(directory.resolve("input.log")))
                 .contains("ip=10.0.0.9\n", "username=admin\n", "action=off\n", "action=status\n");
     }
 
@@ -139,7 +139,7 @@ class FenceAgentProgramTest {
 
         assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("fence_sbd", "only leaves a message");
-        assertThat(directory.resolve("told")).doesNotExist();
+        assertThat(directory.resolve("input.log")).doesNotExist();
     }
 
     @Test

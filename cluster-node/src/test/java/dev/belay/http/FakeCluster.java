@@ -326,7 +326,7 @@ public final class FakeCluster
         onImageAdded.accept(file);
         if (file.endsWith(".txt")) {
             return CompletableFuture.completedFuture(
-                    Reply.conflict("The file %s is no image".formatted(file)));
+                    Reply.conflict("The file %s is not an image".formatted(file)));
         }
         var image = new ClusterImage(name, "5".repeat(64), name.contains("iso"), 1000, 64);
         request(Singletons.IMAGES, new ImageInput.AddImage(image), Optional.of(audit));
@@ -347,7 +347,7 @@ public final class FakeCluster
             return CompletableFuture.failedFuture(vmRequestFailure.get());
         }
         if (vm.value().equals(rejectedVm)) {
-            return CompletableFuture.completedFuture(Reply.conflict("It is refused"));
+            return CompletableFuture.completedFuture(Reply.conflict("The request was rejected"));
         }
         var outcome = tell(vm, request);
         return repliesToDrop.getAndUpdate(remaining -> Math.max(0, remaining - 1)) > 0
@@ -510,7 +510,8 @@ public final class FakeCluster
                                                                         guestInput.add(
                                                                                 bytes
                                                                                         .utf8String()))))))
-                        .orElseGet(() -> Reply.conflict("It has no " + endpoint.displayName())));
+                        .orElseGet(
+                                () -> Reply.conflict("The VM has no " + endpoint.displayName())));
     }
 
     /** The disk files on alpha. Beta does not respond to disk listings. */
@@ -580,7 +581,7 @@ public final class FakeCluster
     @Override
     public synchronized CompletionStage<VmLookup> lookUp(VmName vm) {
         if (failsLookups) {
-            throw new IllegalStateException("secret innards");
+            throw new IllegalStateException("secret internal details");
         }
         return isUnresponsive
                 ? new CompletableFuture<>()
@@ -643,7 +644,8 @@ public final class FakeCluster
         return CompletableFuture.completedFuture(
                 node.reachable()
                         ? new Reply.Refused<>(
-                                dev.belay.decision.Decision.Reason.CONFLICT, name + " lost nothing")
+                                dev.belay.decision.Decision.Reason.CONFLICT,
+                                name + " has not lost its data")
                         : new Reply.Done<>(node));
     }
 
@@ -690,7 +692,7 @@ public final class FakeCluster
     @Override
     public CompletionStage<Reply<UpgradeStatus>> finishUpgrade() {
         if (betaRunsOldRelease) {
-            return CompletableFuture.completedFuture(Reply.conflict("beta has an older one"));
+            return CompletableFuture.completedFuture(Reply.conflict("beta runs an older version"));
         }
         version = ClusterVersion.NEWEST;
         return CompletableFuture.completedFuture(new Reply.Done<>(versions()));
@@ -953,7 +955,7 @@ public final class FakeCluster
                             new ServerQueryHandler.RemovalResult(
                                     diskFiles.remove(file)
                                             ? Optional.empty()
-                                            : Optional.of("it is in use"));
+                                            : Optional.of("the disk is in use"));
                     case ServerQueryHandler.GetLockstepStatistics(var vm, _) ->
                             new ServerQueryHandler.LockstepStatisticsResponse(
                                     Optional.of(lockstepStatistics(vm)));

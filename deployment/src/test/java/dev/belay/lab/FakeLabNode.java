@@ -112,7 +112,7 @@ final class FakeLabNode {
                                         0,
                                         packet.getLength(),
                                         StandardCharsets.UTF_8);
-                        System.out.println("heard " + text.strip());
+                        System.out.println("received " + text.strip());
                     }
                 });
     }

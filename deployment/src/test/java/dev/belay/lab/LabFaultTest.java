@@ -418,7 +418,7 @@ class LabFaultTest extends FakeNodeLabFixture {
     }
 
     private static boolean hasReceived(Lab lab, String node, String text) {
-        return lab.lastLogLines(node, 1000).contains("heard " + text);
+        return lab.lastLogLines(node, 1000).contains("received " + text);
     }
 
     private static void assertDelivery(

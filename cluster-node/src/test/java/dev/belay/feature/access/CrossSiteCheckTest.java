@@ -108,7 +108,7 @@ class CrossSiteCheckTest {
                 "etc/hosts",
                 """
                 127.0.0.1 localhost ads.example
-                127.0.1.1 kvm7.example.net kvm7  # as Debian has it
+                127.0.1.1 kvm7.example.net kvm7  # the Debian default
                 10.0.0.11 vms.example.net alpha.cluster.example
                 """);
         write("etc/resolv.conf", "nameserver 10.0.0.1\nsearch lan corp.example.\n");

@@ -231,6 +231,6 @@ class ImageApiTest {
                 node.send("PUT", PATH + "/debian?from=/srv/a.txt", "", ""),
                 409,
                 "conflict",
-                "/srv/a.txt is no image");
+                "/srv/a.txt is not an image");
     }
 }

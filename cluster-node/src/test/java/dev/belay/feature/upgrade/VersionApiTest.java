@@ -47,7 +47,7 @@ class VersionApiTest {
                 node.post("/api/v1/cluster/version/finish"),
                 409,
                 "conflict",
-                "beta has an older one");
+                "beta runs an older version");
         assertThat(node.get("/api/v1/cluster/version").body().path("version").asInt()).isEqualTo(1);
     }
 }

@@ -143,6 +143,6 @@ class GuestApiTest {
         var response = node.get(VM_PATH + "/screenshot");
 
         assertThat(response.status()).isEqualTo(409);
-        assertThat(response.body().path("detail").asText()).isEqualTo("It has no screen.");
+        assertThat(response.body().path("detail").asText()).isEqualTo("The VM has no screen.");
     }
 }

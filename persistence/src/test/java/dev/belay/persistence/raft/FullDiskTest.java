@@ -44,8 +44,8 @@ class FullDiskTest {
     private final Map<String, Process> processes = new TreeMap<>();
 
     /**
-     * The latest output lines of each {@link VoterProcess}, by keyword: "copy" precedes the newest
-     * event offset, "obstacle" a problem, and "fatal" the reason for exiting.
+     * The latest output lines of each {@link VoterProcess}, by keyword: "status" precedes the
+     * newest event offset, "problem" a problem, and "fatal" the reason for exiting.
      */
     private final Map<String, Map<String, String>> outputByVoter = new ConcurrentHashMap<>();
 
@@ -64,9 +64,9 @@ class FullDiskTest {
 
             writeWithRetry(voters.journal("b"));
             startProcess(voters, "c");
-            await().atMost(TIMEOUT).until(() -> lastOutput("c", "obstacle").contains("is full"));
+            await().atMost(TIMEOUT).until(() -> lastOutput("c", "problem").contains("is full"));
             writeWithRetry(voters.journal("a"));
-            assertThat(lastOutput("c", "copy")).startsWith("0 ");
+            assertThat(lastOutput("c", "status")).startsWith("0 ");
 
             freeUpSpace(voters, "c");
             awaitCaughtUp(voters, "c");
@@ -98,7 +98,7 @@ class FullDiskTest {
             for (var name : List.of("b", "c")) {
                 startProcess(voters, name);
                 await().atMost(TIMEOUT)
-                        .until(() -> lastOutput(name, "obstacle").contains("is full"));
+                        .until(() -> lastOutput(name, "problem").contains("is full"));
             }
             assertThatThrownBy(() -> get(voters.journal("a").highestSequenceNr("vm|a")))
                     .isInstanceOf(JournalException.Unavailable.class);
@@ -173,7 +173,7 @@ class FullDiskTest {
     private void awaitCaughtUp(TestVoters voters, String name) {
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(lastOutput(name, "copy"))
+                        assertThat(lastOutput(name, "status"))
                                 .startsWith(voters.journal("a").newestOffset() + " "));
     }
 

@@ -18,7 +18,7 @@ final class JournalActorSystem implements AutoCloseable {
             pekko.persistence.publish-plugin-commands = on
             pekko.coordinated-shutdown.run-by-jvm-shutdown-hook = off
             belay.kryo.types += "%s"
-            # As long as the peers try, also on a machine that stands still now and then.
+            # These timeouts cover the voters' retries, even on a machine that sometimes stalls.
             belay.persistence.journal.circuit-breaker.call-timeout = 90s
             belay.persistence.journal.recovery-event-timeout = 90s
             belay.persistence.snapshot-store.circuit-breaker.call-timeout = 90s

@@ -209,15 +209,15 @@ class PausedLeaderTest {
     }
 
     /**
-     * Parses a line from the {@link VoterProcess}: "asks" marks a renewal request, and "hears" its
-     * reply.
+     * Parses a line from the {@link VoterProcess}: "request" marks a renewal request, and "reply"
+     * its reply.
      */
     private void onOutputLine(String line) {
         if (line.equals(VoterProcess.UP)) {
             isUp = true;
-        } else if (line.startsWith("asks ")) {
+        } else if (line.startsWith("request ")) {
             requestTimes.add(Long.parseLong(line.split(" ")[1]));
-        } else if (line.startsWith("hears ")) {
+        } else if (line.startsWith("reply ")) {
             var tokens = line.split(" ");
             renewals.add(new Renewal(Long.parseLong(tokens[1]), Verdict.valueOf(tokens[2])));
         }

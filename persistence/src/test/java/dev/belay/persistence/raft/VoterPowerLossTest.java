@@ -57,7 +57,7 @@ class VoterPowerLossTest {
 
     private volatile boolean isUp;
 
-    /** The latest "copy OFFSET LEADER" line printed by the {@link VoterProcess}. */
+    /** The latest "status OFFSET LEADER" line printed by the {@link VoterProcess}. */
     private volatile String lastStatusLine = "";
 
     private Optional<Process> voterProcess = Optional.empty();
@@ -76,7 +76,7 @@ class VoterPowerLossTest {
             voters.start("a");
             voters.start("b");
             start(voters);
-            await().atMost(STARTUP_TIMEOUT).until(() -> lastStatusLine.startsWith("copy 0 "));
+            await().atMost(STARTUP_TIMEOUT).until(() -> lastStatusLine.startsWith("status 0 "));
             long eventCount = 0;
             for (int i = 0; i < POWER_CUTS; i++) {
                 eventCount = write(voters, eventCount);
@@ -112,7 +112,7 @@ class VoterPowerLossTest {
     private void awaitCaughtUp(long offset, Duration timeout) {
         await().atMost(timeout)
                 .untilAsserted(
-                        () -> assertThat(lastStatusLine).matches("copy " + offset + " [abc]"));
+                        () -> assertThat(lastStatusLine).matches("status " + offset + " [abc]"));
     }
 
     private void start(TestVoters voters) throws Exception {
@@ -132,7 +132,7 @@ class VoterPowerLossTest {
     private void onOutputLine(String line) {
         if (line.equals(VoterProcess.UP)) {
             isUp = true;
-        } else if (line.startsWith("copy ")) {
+        } else if (line.startsWith("status ")) {
             lastStatusLine = line;
         }
     }

@@ -25,11 +25,11 @@ import java.util.stream.Collectors;
  * prints these lines:
  *
  * <pre>
- *  copy OFFSET LEADER    the newest local event offset and the leader, whenever either changes
- *  obstacle TEXT         the voter has a problem
+ *  status OFFSET LEADER  the newest local event offset and the leader, whenever either changes
+ *  problem TEXT          the voter has a problem
  *  fatal TEXT            the process is about to exit
- *  asks NANOS            a lease renewal was requested at this System.nanoTime()
- *  hears NANOS VERDICT   the reply to that request has arrived
+ *  request NANOS         a lease renewal was requested at this System.nanoTime()
+ *  reply NANOS VERDICT   the reply to that request has arrived
  * </pre>
  */
 final class VoterProcess {
@@ -144,11 +144,11 @@ final class VoterProcess {
     private static void printStatusIfChanged(
             RaftJournal journal, AtomicReference<String> lastStatus) {
         var status =
-                "copy %d %s%s"
+                "status %d %s%s"
                         .formatted(
                                 journal.newestOffset(),
-                                journal.leader().orElse("nobody"),
-                                journal.voterProblem().map("\nobstacle "::concat).orElse(""));
+                                journal.leader().orElse("none"),
+                                journal.voterProblem().map("\nproblem "::concat).orElse(""));
         if (!lastStatus.getAndSet(status).equals(status)) {
             System.out.println(status);
         }
@@ -156,10 +156,10 @@ final class VoterProcess {
 
     private static void renew(RaftJournal journal, String server) {
         long requestNanos = System.nanoTime();
-        System.out.println("asks " + requestNanos);
+        System.out.println("request " + requestNanos);
         var _ =
                 journal.renew(new ServerName(server), new Incarnation(1))
                         .thenAccept(verdict ->
-                                System.out.println("hears " + requestNanos + " " + verdict));
+                                System.out.println("reply " + requestNanos + " " + verdict));
     }
 }
