@@ -34,7 +34,10 @@ class ScenariosTest {
         }
         assertThat(log).isEqualTo(Files.readString(expectedLogFile));
         // Only a scenario that disables a rule may violate an invariant.
-        boolean disablesRule = Files.readString(scenario.resolve("steps")).contains("off ");
+        boolean disablesRule =
+                Files.readString(scenario.resolve("steps"))
+                        .lines()
+                        .anyMatch(line -> line.startsWith("off "));
         assertThat(log.contains("BROKEN") && !disablesRule).isFalse();
         assertThat(Files.readString(scenario.resolve("README.md"))).startsWith("# ");
     }
